@@ -72,6 +72,8 @@ func (n *Node) statusFacts() status.Facts {
 	stats := n.sessions().Stats()
 	facts.Sessions, facts.Pending = stats.Active+stats.Idle, stats.Pending
 	facts.Timing = "profile " + n.cfg.Profile + ", probe.interval " + n.cfg.ProbeInterval.String()
-	facts.HasHints = n.Component(links.Name).(*links.Monitor).HasHints()
+	monitor := n.Component(links.Name).(*links.Monitor)
+	facts.HasHints = monitor.HasHints()
+	facts.Lost, facts.Probes = monitor.RecentLoss()
 	return facts
 }

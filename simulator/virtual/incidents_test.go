@@ -216,6 +216,50 @@ func TestFaultThatStatusFindsIsRecorded(t *testing.T) {
 	}
 }
 
+// The observer does not inquire into the loss of a single host by itself.
+func TestLossyHostThatStatusNamesIsRecorded(t *testing.T) {
+	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
+		runLinks(t, 9, seed, "", "for: 2m, link: {from: n1..n8, to: n9, loss: 25%, both: true}", func(r linkRun) {
+			var asking sync.WaitGroup
+			defer asking.Wait()
+			asking.Go(func() {
+				time.Sleep(time.Minute)
+				t.Log(r.status(t, 1).Headline)
+			})
+			ended := func(e map[string]string) bool {
+				return e["state"] == "ended" && e["fault"] == "lossy" && strings.Contains(e["summary"], "n9")
+			}
+			if events := r.incidentsDuring(t, 4, 150*time.Second); !slices.ContainsFunc(events, ended) {
+				t.Errorf("seed %d: the events are %v", seed, events)
+			}
+		})
+	}
+}
+
+func TestLightLossIsAdvice(t *testing.T) {
+	const uplink = "link: {from: n1..n6, to: n7..n9, both: true, "
+	for _, tc := range []struct {
+		fault string
+		after time.Duration
+		want  bool
+	}{
+		{"for: 3m, " + uplink + "loss: 5%}", 2 * time.Minute, true},
+		{"for: 1m, " + uplink + "loss: 5%}", 200 * time.Second, false},
+		{"for: 40s, " + uplink + "cut: true}", time.Minute, false},
+		{"for: 40s, link: {from: n1..n3, to: n7..n9, both: true, cut: true}", time.Minute, false},
+	} {
+		for seed := uint64(1); seed <= *incidentSeeds; seed++ {
+			runLinks(t, 9, seed, "", tc.fault, func(r linkRun) {
+				time.Sleep(tc.after)
+				status := r.status(t, 1)
+				if got := strings.Contains(fmt.Sprint(status.Problems), "packet_loss"); got != tc.want {
+					t.Errorf("%s, seed %d: %s %+v", tc.fault, seed, status.Headline, status.Problems)
+				}
+			})
+		}
+	}
+}
+
 // A few lost echoes in a row must not make some of a bad host's links a cut, with groups drawn by chance.
 func TestHeavyLossIsNoCut(t *testing.T) {
 	for seed := uint64(1); seed <= *incidentSeeds; seed++ {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/health"
+	"heartbeat/gossip/internal/base/incident"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/links/link"
 	"heartbeat/membership"
@@ -37,18 +38,33 @@ func (m *Monitor) alertIfDue(now time.Time) {
 	case !now.Before(a.next) && m.newAlert(a.since) != nil:
 		a.next = now.Add(alertEvery(m.host.Known()))
 		since := a.since
-		m.goAlone(&m.alerting, func(ctx context.Context) { m.alert(ctx, since) })
+		m.goAlone(&m.alerting, func(ctx context.Context) { m.alert(ctx, func() *message { return m.newAlert(since) }) })
 	}
 }
 
-func (m *Monitor) alert(ctx context.Context, since time.Time) {
+// alertIfUnrecorded follows an inquiry on request, which also names faults that the observer does not look for.
+func (m *Monitor) alertIfUnrecorded(result inquiry) {
+	present := m.Present()
+	for _, i := range result.Found {
+		k := slices.IndexFunc(present, func(b incident.Brief) bool { return b.Kind == i.Kind })
+		if k < 0 {
+			found := func() *message { return &message{Type: typeAlert, Found: true} }
+			m.goAlone(&m.reporting, func(ctx context.Context) { m.alert(ctx, found) })
+			return
+		}
+		present = slices.Delete(present, k, k+1)
+	}
+}
+
+// alert sends the result of compose to the observer, unless that is nil by then.
+func (m *Monitor) alert(ctx context.Context, compose func() *message) {
 	acknowledged, acknowledge := context.WithCancel(ctx)
 	defer acknowledge()
 	id, done := m.await(func(string, message) { acknowledge() })
 	defer done()
 	for candidate := range m.host.View().All() {
 		if candidate.Local {
-			if alert := m.newAlert(since); alert != nil {
+			if alert := compose(); alert != nil {
 				m.receiveAlert(candidate.Name, *alert)
 			}
 			return
@@ -58,7 +74,7 @@ func (m *Monitor) alert(ctx context.Context, since time.Time) {
 			continue
 		}
 		for attempt := range alertAttempts {
-			alert := m.newAlert(since)
+			alert := compose()
 			if alert == nil || !m.host.PaceRequested(ctx, 1) {
 				return
 			}

@@ -87,3 +87,31 @@ func (m *Monitor) postpone(member string) {
 		p.due = m.general.until
 	}
 }
+
+// lossMemory is how many routine probes RecentLoss covers.
+const lossMemory = 120
+
+type lostProbe struct {
+	member string
+	number uint64 // of Totals.Probes
+}
+
+// excuseLosses forgets the lost probes that are old, or that a failure, a restart or a cut link explains.
+func (m *Monitor) excuseLosses() {
+	view := m.host.View()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.lost = slices.DeleteFunc(m.lost, func(p lostProbe) bool {
+		member, _ := view.Member(p.member)
+		steady := member.State == membership.Alive && time.Since(member.Since) > 2*m.confirmAfter()
+		return !steady || member.Via != "" || m.totals.Probes-p.number >= lossMemory
+	})
+}
+
+// RecentLoss returns how many of the latest routine probes were lost on links that otherwise work.
+func (m *Monitor) RecentLoss() (lost, probes int) {
+	m.excuseLosses()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.lost), int(min(m.totals.Probes, lossMemory))
+}

@@ -76,6 +76,7 @@ func (m *Monitor) incidents(ctx context.Context, hinted bool, silent []string) (
 	var result inquiry
 	if hinted || m.spotCheck(ctx, silent) {
 		result = m.sharedInquiry(ctx, silent)
+		m.alertIfUnrecorded(result)
 	}
 	view := m.host.View()
 	members := membersOf(view, func(member membership.Member) (state incident.Member) {

@@ -65,9 +65,9 @@ type Monitor struct {
 	observer  observer
 	recorder  recorder
 
-	stateChanged                               atomic.Bool
-	requests                                   atomic.Int64 // sent in polls
-	rechecking, listening, alerting, observing atomic.Bool  // see goAlone
+	stateChanged                                          atomic.Bool
+	requests                                              atomic.Int64 // sent in polls
+	rechecking, listening, alerting, reporting, observing atomic.Bool  // see goAlone
 
 	// These are used only by run.
 	summaries   summaries
@@ -82,6 +82,7 @@ type Monitor struct {
 	mu         sync.Mutex // never held during a call of host
 	trips      link.Histogram
 	totals     Totals
+	lost       []lostProbe // among the latest lossMemory
 	peers      map[string]*peer
 	testing    int       // background tests under way
 	restAt     time.Time // no background test begins before it
@@ -156,6 +157,7 @@ func (m *Monitor) run(ctx context.Context) {
 			m.sweep(now)
 		}
 		m.watchRecovery(now)
+		m.excuseLosses()
 		m.startDueTest(now)
 		m.absent.update(m.host.View())
 		m.listenForDeaf(now)

@@ -48,6 +48,7 @@ type message struct {
 
 	Unfinished bool `codec:"u,omitempty"` // the probe ran out of time
 	HasHints   bool `codec:"x,omitempty"` // the sender of a report has hints
+	Found      bool `codec:"j,omitempty"` // the sender of an alert has found an incident that no notice has
 	// Peers are the links to test in the request of a check, and the sender's hints in its response.
 	Peers []string `codec:"p,omitempty"`
 	// Faults has what to test each of the Peers for. Releases up to 0.6.0 test only for cuts, and do not set Thorough.

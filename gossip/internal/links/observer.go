@@ -39,6 +39,7 @@ type observer struct {
 	next   time.Time               // of the next step
 	hints  map[[2]string]time.Time // with their onsets
 	deaf   sightings
+	found  bool               // an inquiry on request has found a new incident
 	yield  bool               // a member that comes first by name has sent a notice, or this node is slow
 	abort  context.CancelFunc // ends the step in progress
 
@@ -67,7 +68,7 @@ func (m *Monitor) receiveAlert(from string, alert message) {
 	if o.hints == nil {
 		o.hints = make(map[[2]string]time.Time)
 	}
-	o.active = true
+	o.active, o.found = true, o.found || alert.Found
 	for _, peer := range alert.Peers {
 		if len(o.hints) < maxPeers*maxHints {
 			o.hints[[2]string{from, peer}] = now.Add(-min(fromMillis(alert.Age), maxBackdating))
@@ -112,7 +113,10 @@ func (m *Monitor) observe(ctx context.Context) {
 	o.abort = abort
 	hints, yield := o.hints, o.yield
 	deaf := o.deaf.stillAbsent(view, 3*alertEvery(view.Len()))
-	o.hints, o.yield = nil, false
+	if o.found {
+		o.needInquiry(time.Now()) // it only has to confirm that result
+	}
+	o.hints, o.yield, o.found = nil, false, false
 	o.mu.Unlock()
 
 	w := &o.watch
@@ -133,7 +137,7 @@ func (m *Monitor) observe(ctx context.Context) {
 
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.active = len(o.hints)+len(o.deaf)+len(w.briefs)+len(w.result.Unexplained) > 0 || !w.onset.IsZero()
+	o.active = len(o.hints)+len(o.deaf)+len(w.briefs)+len(w.result.Unexplained) > 0 || !w.onset.IsZero() || o.found
 	o.next = time.Now().Add(observeEvery)
 }
 

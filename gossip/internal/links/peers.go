@@ -85,6 +85,9 @@ func (m *Monitor) noteProbe(member string, rtt time.Duration, answered bool) {
 	p := m.peerLocked(member)
 	if p == nil || !p.State.Silent() { // a broken link is not packet loss
 		m.trips.Add(rtt)
+		if !answered {
+			m.lost = append(m.lost, lostProbe{member, m.totals.Probes})
+		}
 	}
 	good := answered && rtt <= m.cfg.slow()
 	m.signs.noteProbe(member, good, now)

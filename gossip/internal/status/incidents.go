@@ -72,7 +72,8 @@ func withoutLinks(findings []Finding, i incident.Incident) (kept []Finding) {
 		if f.Code == "link_broken" || f.Code == "link_degraded" {
 			f.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(node string) bool { return i.Between(node, f.Subject) })
 		}
-		if len(f.Nodes) > 0 {
+		explained := f.Code == "packet_loss" && i.OfLinks()
+		if len(f.Nodes) > 0 && !explained {
 			kept = append(kept, f)
 		}
 	}

@@ -32,6 +32,8 @@ type message struct {
 	Wall     int64      `codec:"w,omitempty"` // the sender's clock, in Unix milliseconds
 	Timing   string     `codec:"g,omitempty"`
 	HasHints bool       `codec:"x,omitempty"` // some link of the sender seems faulty
+	Lost     uint8      `codec:"l,omitempty"`
+	Probes   uint8      `codec:"n,omitempty"`
 }
 
 // reported has a severity for receivers that do not know the code.

@@ -32,6 +32,7 @@ type Facts struct {
 	Sessions, Pending int
 	Timing            string // the settings that all members should share, as text
 	HasHints          bool   // some link seems faulty
+	Lost, Probes      int    // recent routine probes
 }
 
 // Reporter responds to other members' requests and runs this node's surveys.
@@ -124,6 +125,7 @@ func (r *Reporter) respond(ctx context.Context) (pause time.Duration, idle bool)
 		Report: true, Derived: checksumDerived(all), Digest: facts.Digest, Sessions: facts.Sessions, Pending: facts.Pending,
 	}
 	report.Wall, report.Timing, report.HasHints = time.Now().UnixMilli(), facts.Timing, facts.HasHints
+	report.Lost, report.Probes = uint8(facts.Lost), uint8(facts.Probes)
 	for _, entries := range r.host.Slots().All() {
 		report.HasState = report.HasState || len(entries) > 0
 	}

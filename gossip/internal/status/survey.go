@@ -136,7 +136,8 @@ func (s *Survey) merge(self string, p progress) {
 			add(problem.finding(member))
 		}
 	}
-	for _, f := range append(skewed(self, time.Now(), p.reports), otherTimings(self, p.facts.Timing, p.reports)...) {
+	clocks, timings := skewed(self, time.Now(), p.reports), otherTimings(self, p.facts.Timing, p.reports)
+	for _, f := range slices.Concat(clocks, timings, packetLoss(self, p.facts, p.reports)) {
 		add(f)
 	}
 	if len(p.silent) > 0 {
