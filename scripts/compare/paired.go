@@ -6,6 +6,7 @@ import (
 	"io"
 	"log"
 	"math"
+	"slices"
 	"strings"
 
 	"heartbeat/simulator/scenario"
@@ -20,6 +21,8 @@ const (
 	screeningSeeds  = 4
 	confirmingSeeds = 12
 	significance    = 0.05
+	// tailSeeds find a tail of one run in nine about 19 times in 20. Six such runs against none are significant.
+	tailSeeds = 96
 )
 
 // paired compares two builds on the same seeds.
@@ -99,9 +102,32 @@ func (p paired) confirm(t trial, before, after []observation) (found []finding, 
 	return found, nil
 }
 
+// tail compares how often the last observer takes over twice the usual time to fail a dead host. A few such runs hardly
+// move a mean, and the screening seldom meets one.
+func (p paired) tail(t trial) (finding, error) {
+	before, after, err := p.run(t, 1, tailSeeds*p.more)
+	if err != nil {
+		return finding{}, err
+	}
+	times := sampleOf(score{of: overCrashes(1, failedTimes)}, t, before, after)
+	limit := 2 * stats.Quantile(slices.Sorted(slices.Values(slices.Concat(times.before, times.after))), 0.5)
+	late := func(times []float64) []float64 {
+		flags := make([]float64, len(times))
+		for i, seconds := range times {
+			if seconds > limit {
+				flags[i] = 1
+			}
+		}
+		return flags
+	}
+	runs := sample{late(times.before), late(times.after)}
+	title := fmt.Sprintf("runs with a verdict after more than %.0f s", limit)
+	return finding{t.name, title, runs, stats.PairedPermutation(runs.differences())}, nil
+}
+
 // compare writes the report, and returns whether any difference is significant.
 func (p paired) compare(w io.Writer, trials []trial) (differs bool, err error) {
-	var found []finding
+	var found, tails []finding
 	var skipped []string
 	pools := make([]sample, len(scores))
 	runs, identical := 0, 0
@@ -128,6 +154,13 @@ func (p paired) compare(w io.Writer, trials []trial) (differs bool, err error) {
 			return false, err
 		}
 		found = append(found, moved...)
+		if t.tail {
+			f, err := p.tail(t)
+			if err != nil {
+				return false, err
+			}
+			tails = append(tails, f)
+		}
 	}
 	if runs == 0 {
 		return false, errors.New("no scenario was compared: check -only, and that both builds can run it")
@@ -137,7 +170,10 @@ func (p paired) compare(w io.Writer, trials []trial) (differs bool, err error) {
 			found = append(found, finding{"all", s.title, pools[i], stats.PairedPermutation(pools[i].differences())})
 		}
 	}
-	text, significant := findingsTable(found)
+	rows, significant := findingRows(found)
+	tailRows, longer := findingRows(tails) // a family of its own: rare events cannot outweigh the others' correction
+	significant += longer
+	text := "| Scenario | Mean per run | Runs | Earlier | Now | p | |\n|---|---|--:|--:|--:|--:|---|\n" + rows + tailRows
 	text += fmt.Sprintf("\nSignificant differences: %d. Scenarios: %d. Identical screening runs: %d of %d.\n",
 		significant, len(trials)-len(skipped), identical, runs)
 	if len(skipped) > 0 {
@@ -147,13 +183,12 @@ func (p paired) compare(w io.Writer, trials []trial) (differs bool, err error) {
 	return significant > 0, err
 }
 
-// findingsTable leaves out what the fresh seeds did not bear out at all.
-func findingsTable(found []finding) (text string, significant int) {
+// findingRows leaves out what the fresh seeds did not bear out at all.
+func findingRows(found []finding) (text string, significant int) {
 	var raw []float64
 	for _, f := range found {
 		raw = append(raw, f.p)
 	}
-	text = "| Scenario | Mean per run | Runs | Earlier | Now | p | |\n|---|---|--:|--:|--:|--:|---|\n"
 	for i, adjusted := range stats.Holm(raw) {
 		f, mark := found[i], ""
 		switch {

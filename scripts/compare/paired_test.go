@@ -20,6 +20,7 @@ func noisy(build uint64, extra oracle.Number) runner {
 		for i := range all {
 			run := &all[i].Run
 			run.Bands = []oracle.Band{{Spans: [][2]oracle.Number{{0, 45}}}}
+			run.Crashes = []oracle.Crash{{Until: 40, Times: []oracle.Number{12}}}
 			run.Refutations = int(20 * draw.ExpFloat64())
 			run.Verdicts.Brief = 29 * (draw.IntN(20) / 19)
 			run.Load.UDP.PacketsOut = oracle.Number(2 + 2*draw.Float64())
@@ -62,6 +63,22 @@ func TestAChangeInOneTrialIsMarked(t *testing.T) {
 		if !differs || !strings.Contains(row, mark) || !strings.Contains(text, "Significant differences: 1.") {
 			t.Errorf("want only the packets of slow marked %s:\n%s", mark, text)
 		}
+	}
+}
+
+func TestARareLongTailIsMarked(t *testing.T) {
+	usual := noisy(1, 0)
+	straggling := func(t trial, seeds scenario.Seeds) ([]observation, error) {
+		all, err := usual(t, seeds)
+		for i := 9; i < len(all) && t.tail; i += 10 {
+			all[i].Run.Crashes[0].Undetected = 1
+		}
+		return all, err
+	}
+	text, differs := report(t, noisy(1, 0), straggling)
+	_, row, _ := strings.Cut(text, "| dead-among-slow | runs with a verdict after more than 24 s | 96 | 0.00 | 0.09 |")
+	if !differs || !strings.Contains(row, "**worse**") {
+		t.Error(text)
 	}
 }
 

@@ -18,6 +18,8 @@ type trial struct {
 	minority int
 	// deaf says that the first step makes n1 useless to the others, although it still hears from them.
 	deaf bool
+	// tail says that the trial also gets the many seeds that a rare late verdict needs to show.
+	tail bool
 }
 
 func steps(all ...string) []string { return all }
@@ -28,6 +30,7 @@ func powerOff(at int, nodes string) string {
 
 const (
 	starved  = "cpu: 0.45%, encryption: true"
+	halfSlow = "at: 0s, for: 70s, stall: {nodes: n5..n16, late: 500ms..1500ms}"
 	lossless = "latency: 2ms, jitter: 1ms"
 )
 
@@ -46,6 +49,9 @@ var trials = []trial{
 		steps: steps("at: 0s, for: 50s, stall: {nodes: n1..n3, late: 500ms..2500ms}", powerOff(30, "n30"))},
 	{name: "all-slow", nodes: 12, seconds: 70,
 		steps: steps("at: 0s, for: 70s, stall: {nodes: all, late: 300ms..3s}", powerOff(21, "n12"))},
+	{name: "dead-among-slow", nodes: 24, seconds: 70, network: lossless, tail: true,
+		steps: steps(halfSlow, powerOff(30, "n4"))},
+	{name: "zone-among-slow", nodes: 24, seconds: 70, steps: steps(halfSlow, powerOff(30, "n19..n24"))},
 	{name: "racks", nodes: 30, seconds: 45,
 		steps: steps("at: 0s, for: 45s, link: {from: n1..n10, to: n11..n20, cut: true, both: true}", powerOff(25, "n30"))},
 	{name: "relay", nodes: 11, seconds: 60,
