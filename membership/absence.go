@@ -121,7 +121,7 @@ func (c *Core) applyMarks() (backlog bool) {
 		case mark == roll.Present:
 			c.clearSuspect(r)
 		default:
-			if mark != roll.Unknown || o.sheet.Agreed(i) {
+			if mark != roll.Unknown || o.sheet.Agreed(i) && o.previous.markOf(r) != roll.Present { // or it is only slow
 				outside++
 			}
 			if mark != roll.Unknown && spread {
@@ -264,10 +264,15 @@ func (c *Core) decideAbsent(absent []*row) (backlog bool) {
 	inMajority := c.standing(nil) == majority
 	// A node must know that its side is the smaller one before it fails anybody, or it would act as the majority.
 	unaware := inMajority && 2*o.outside >= c.heldCount()
+	// A slow node's confirmation takes a whole round, so it applies to the marks that were current when it began.
+	confirmed, asOf := c.now < c.rounds.check.silentUntil, c.now
+	if confirmed {
+		asOf = c.rounds.check.began
+	}
 	var due []*row
 	for _, r := range absent {
 		a := c.absenceOf(r)
-		if c.now-a.markedAt > c.cfg.Verdicts.ProbeInterval {
+		if asOf-a.markedAt > c.cfg.Verdicts.ProbeInterval {
 			continue
 		}
 		if c.version-start >= batchSize {
@@ -281,7 +286,7 @@ func (c *Core) decideAbsent(absent []*row) (backlog bool) {
 			due = append(due, r)
 		}
 	}
-	if c.now >= c.rounds.check.silentUntil {
+	if !confirmed {
 		c.confirm(due, beforeVerdicts)
 		return false
 	}

@@ -53,6 +53,8 @@ type totals struct {
 	counts  Counts
 	changes uint64 // Changed effects and calls to CountChange
 	ignored uint64
+
+	overturnedAt time.Duration // when tally.Overturned last rose
 }
 
 // New returns the core for the node cfg.Self. Its table is empty, and it expects a [Joined] for this node first. The

@@ -52,7 +52,7 @@ type Tally struct {
 	Testimonies uint64 // this node's own
 	Abstentions uint64 // probes in which this node's controls were silent too
 	Verdicts    uint64
-	Overturned  uint64 // verdicts after which the member proved itself alive
+	Overturned  uint64 // verdicts after which the member proved itself alive; concurrent ones count once
 	HeldBack    uint64 // failures reported by memberlist that were held back
 	Spared      uint64 // held-back failures that never reached subscribers
 	Probations  uint64 // probations for flapping or for answering few probes

@@ -52,7 +52,7 @@ type Pressure struct {
 // Pressure returns the state of rules 14 and 15 as of the last Step.
 func (c *Core) Pressure() Pressure {
 	p := Pressure{MassFailureUntil: c.epoch.Add(c.mass.until), RefutationsUntil: c.epoch.Add(c.mass.waveUntil)}
-	if o := c.rounds.open; c.rollReplacesGossip() {
+	if o := c.rounds.open; c.rollReplacesGossip() && !c.needsAccusations() {
 		p.RollReplacesGossip = true
 		p.RollCoversAll = o.mostPresent() > 2 && probesAtOnce*o.mostPresent() >= c.heldCount() // a pair takes too long
 	}
@@ -62,6 +62,12 @@ func (c *Core) Pressure() Pressure {
 func (c *Core) rollReplacesGossip() bool {
 	o := c.rounds.open
 	return o != nil && o.uniform && o.joined
+}
+
+// needsAccusations reports whether the open round would hide a failure or delay healing if it replaced them. Slow nodes
+// can keep rounds going for long, and a member whose predecessor is slow gets no mark in them.
+func (c *Core) needsAccusations() bool {
+	return c.rounds.disputed || c.rounds.open.trailing && !c.manySuspects()
 }
 
 func (c *Core) inMassFailure() bool   { return c.now < c.mass.until }

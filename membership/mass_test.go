@@ -19,6 +19,7 @@ type zone struct {
 	members int
 
 	mark   roll.Mark      // of the zone in the peers' pages
+	sender int            // of those pages; 0 for the last member
 	mute   bool           // the peers send none
 	lives  map[int]uint32 // where the peers know another process than the first
 	result func(*Probed)  // edits the result of a probe of the zone, which is silence with answering controls
@@ -95,7 +96,7 @@ func (z *zone) deliver(number roll.Round) {
 			sheet.Raise(i, roll.Present)
 		}
 	}
-	for _, page := range sheet.Pages(member(z.members-1), 1200) {
+	for _, page := range sheet.Pages(member(cmp.Or(z.sender, z.members-1)), 1200) {
 		z.step(RollReceived{page})
 	}
 }
@@ -377,5 +378,84 @@ func TestPageOfAFailedMemberIsNoEcho(t *testing.T) {
 	z.step(RollReceived{roll.NewSheet(z.core.rounds.latest, nil).Pages("n1", 1200)[0]})
 	if z.sends == 0 {
 		t.Error("the page has begun no round")
+	}
+}
+
+// confirming passes time until the node has begun its probes before the verdicts, and takes those probes.
+func (z *zone) confirming() (results []Probed) {
+	for range 20 {
+		if z.core.inProgress(beforeVerdicts) == 0 {
+			z.pass(time.Second / 2)
+		}
+	}
+	for _, p := range z.probes {
+		results = append(results,
+			Probed{Subject: p.Subject.Name, Incarnation: 1, Last: true, ControlsAsked: 1, ControlsAnswered: 1})
+	}
+	z.probes = nil
+	return results
+}
+
+// Rules 14 and 15: a slow node gets the result of its probes a round later, when the marks are gone.
+func TestLateConfirmation(t *testing.T) {
+	for _, tc := range []struct {
+		name           string
+		mark           roll.Mark
+		returned, want int
+	}{
+		{"of dead members", roll.Unknown, 0, 20},
+		{"after a repair", roll.Silent, 5, 0},
+	} {
+		z := loseThird(t, 20)
+		results := z.confirming()
+		z.mark, z.size, z.result = tc.mark, z.size-tc.returned, func(p *Probed) { p.Postponed = true }
+		z.pass(3 * time.Second)
+		for _, in := range results {
+			z.step(in)
+		}
+		if len(results) == 0 || z.failed() != tc.want {
+			t.Errorf("%s: %d have failed after %d probes, want %d", tc.name, z.failed(), len(results), tc.want)
+		}
+	}
+}
+
+// Rule 14: otherwise nobody would accuse a host that dies while slow members keep the rounds going.
+func TestTrailingRoundReplacesNoAccusations(t *testing.T) {
+	z := loseThird(t, 20)
+	z.mark, z.result = roll.Present, answer
+	z.pass(2 * time.Second)
+	first := z.core.Pressure().RollReplacesGossip
+	z.deliver(z.core.rounds.latest.Next())
+	if second := z.core.Pressure().RollReplacesGossip; !first || second {
+		t.Errorf("the first round replaces gossip: %v; the second: %v", first, second)
+	}
+}
+
+// Rule 14.
+func TestHealingDoesNotWaitForAnotherRoster(t *testing.T) {
+	for life, want := range map[uint32]bool{1: true, 2: false} {
+		z := loseThird(t, 20)
+		z.pass(time.Minute)
+		z.step(Reached{"n1"})
+		z.mark, z.lives, z.sender = roll.Present, map[int]uint32{3: life}, 1
+		z.deliver(z.core.rounds.latest)
+		if got := z.core.Pressure().RollReplacesGossip; got != want {
+			t.Errorf("with process %d, the roll replaces gossip: %v", life, got)
+		}
+	}
+}
+
+func TestEachSplitOverturnsOnce(t *testing.T) {
+	z := loseThird(t, 20)
+	for want := uint64(1); want <= 2; want++ {
+		z.pass(time.Minute)
+		z.mark, z.result = roll.Present, answer
+		z.step(Reached{"n1"})
+		z.pass(time.Minute)
+		if got := z.core.totals.tally.Overturned; got != want {
+			t.Errorf("%d overturned after %d splits", got, want)
+		}
+		z.mark, z.result = roll.Silent, func(*Probed) {}
+		z.accuse(massSize, z.members-1)
 	}
 }

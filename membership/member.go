@@ -101,8 +101,11 @@ func (c *Core) become(r *row, p phase, f fact) {
 		}
 	}
 	c.table.tally(r, -1)
-	printed := r.phase.counts() && r.printedStep == r.returning
-	if p.counts() && (!printed || !sameDigest(r.fact, &f)) {
+	printed, changed := r.phase.counts() && r.printedStep == r.returning, !sameDigest(r.fact, &f)
+	if changed && before != 0 {
+		r.past.changed = c.now
+	}
+	if p.counts() && (!printed || changed) {
 		r.print, r.printedStep = f.advertised(r.returning).print(), r.returning
 	}
 	r.phase, r.fact = p, &f

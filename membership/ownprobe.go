@@ -45,9 +45,10 @@ type pendingProbe struct {
 	alone   bool          // every other member was accused or gone when it began
 	expires time.Duration // when its result is no longer awaited
 
-	life     uint32 // of the subject of a round's probe
-	accepted bool   // its host has accepted that probe's connection
-	outdated bool   // its pings may have fallen into a cut that has ended since
+	began    time.Duration // of a round's probe
+	life     uint32        // of its subject
+	accepted bool          // its host has accepted that probe's connection
+	outdated bool          // its pings may have fallen into a cut that has ended since
 }
 
 // finding is the result of a probe.

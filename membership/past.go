@@ -40,6 +40,7 @@ type past struct {
 	stallAt  time.Duration
 	back     time.Duration // when it last came back after it had failed; 0 = never
 	fellAt   time.Duration // when it was first accused before it last failed; 0 = never
+	changed  time.Duration // when its process last changed its tags or address; 0 = never
 	flaps    int           // how often in a row it has failed soon after it had come back
 	blames   []blame       // its recent accusers, latest last; at most maxBlames
 	doubts   []blame       // the witnesses that recently found it unreliable; at most maxBlames
@@ -55,6 +56,7 @@ func (r *row) another(life uint32) bool { return life != 0 && r.life != 0 && r.l
 func (r *row) meet(life uint32) {
 	if p := &r.past; r.another(life) {
 		p.stall, p.back, p.flaps, p.blames, p.doubts, p.patient.answered = 0, 0, 0, nil, nil, 0
+		p.changed = 0
 	}
 	if life != 0 {
 		r.life = life
@@ -144,12 +146,17 @@ func (c *Core) spared(r *row) {
 	}
 }
 
-// overturned makes verdicts on r slower if the last one was wrong.
+// overturned makes verdicts on r slower if the last one was wrong. Members that were failed at the same time count
+// once, so that one partition does not look like many mistakes.
 func (c *Core) overturned(r *row) {
-	if r.outSince != 0 {
-		c.totals.tally.Overturned++
-		c.stalled(r, r.outSince)
+	if r.outSince == 0 {
+		return
 	}
+	if r.outSince >= c.totals.overturnedAt {
+		c.totals.tally.Overturned++
+		c.totals.overturnedAt = c.now
+	}
+	c.stalled(r, r.outSince)
 }
 
 // tries puts or keeps a member on probation when memberlist considers it alive again, and reports whether it did. f is

@@ -48,6 +48,7 @@ type rounds struct {
 	missing      map[*row]*absence
 	check        confirmation
 	deaf         int  // rounds in a row in which a probe's control was silent
+	disputed     bool // the other side of a split has another roster, so only refutations can bring it back
 	surveyed     bool // see noteUnmarked
 }
 
@@ -59,6 +60,7 @@ type round struct {
 	began    time.Duration
 	previous *round // nil if this one continues none
 	uniform  bool   // all members take part, so the roll can replace memberlist's gossip about them
+	trailing bool   // it continues an event that is over for this node
 
 	done     map[*row]bool // this node has newer information than their marks
 	outside  int           // listed members that are known not to be present, as of the latest marks that have spread
@@ -113,6 +115,9 @@ func (o *round) index(r *row) int {
 }
 
 func (o *round) markOf(r *row) roll.Mark {
+	if o == nil {
+		return roll.Unknown
+	}
 	if i := o.index(r); i >= 0 {
 		return o.sheet.Mark(i)
 	}
@@ -146,23 +151,45 @@ func (c *Core) beginFreshRound() {
 	c.beginRound(c.rounds.latest.Fresh(len(roster)), roster)
 }
 
-// newSheet sorts the roster.
-func newSheet(number roll.Round, roster []*row) *roll.Sheet {
+// newSheet sorts the roster. A member that has changed during a split enters the checksum as another process. Nodes
+// that missed the change then cannot restore its old tags, and it returns by its own alive message.
+func (c *Core) newSheet(number roll.Round, roster []*row) *roll.Sheet {
 	slices.SortFunc(roster, byHash)
-	processes := make([]roll.Process, len(roster))
+	processes, split := make([]roll.Process, len(roster)), c.splitBegan(roster)
 	for i, r := range roster {
 		processes[i] = roll.Process{Hash: r.hash, Life: r.life}
+		if r.past.changed > split {
+			processes[i].Life ^= uint32(r.print)
+		}
 	}
 	return roll.NewSheet(number, processes)
+}
+
+// splitBegan returns a time before the start of a split that lasts or is healing, or never. Other changes stay out of
+// the checksum, because gossip in flight would then hide marks in any mass failure.
+func (c *Core) splitBegan(roster []*row) time.Duration {
+	first, lost, healing := time.Duration(never), 0, false
+	for _, r := range roster {
+		returned := r.past.back != 0 && c.now-r.past.back < togetherWithin
+		if r.past.fellAt != 0 && (r.fact.state == Failed || returned) {
+			first, lost, healing = min(first, r.past.fellAt), lost+1, healing || returned
+		}
+	}
+	if lost < massSize && !healing {
+		return never
+	}
+	return max(first-3*c.roundLength(), 0) // the first accusation comes after the cut
 }
 
 // beginRound replaces the open round, if there is one.
 func (c *Core) beginRound(number roll.Round, roster []*row) {
 	before := c.rounds.open
 	o := &round{
-		sheet: newSheet(number, roster), roster: roster, began: c.now, uniform: allTakePart(roster),
+		sheet: c.newSheet(number, roster), roster: roster, began: c.now, uniform: allTakePart(roster),
 		previous: before, roundProbes: roundProbes{probed: map[*row]bool{}}, done: map[*row]bool{},
 	}
+	eventOver := c.table.counts[Suspect] <= 1 && c.table.counts[Failed] < massSize
+	o.trailing = eventOver && number == c.rounds.latest.Next()
 	o.self = o.index(c.self)
 	o.sheet.Raise(o.self, roll.Present)
 	if before == nil {
@@ -213,6 +240,7 @@ func (c *Core) rollReceived(in RollReceived) {
 		if behind || heals {
 			o.behind = sender
 		}
+		c.rounds.disputed = c.rounds.disputed || !sender.phase.counts() && o.sheet.Disputed()
 		o.gotPage, o.joined = true, true
 		c.noteContact(returned)
 	}
@@ -230,7 +258,7 @@ func (c *Core) joinRound(page roll.Page, sender *row) {
 	}
 	// The smaller side of a partition that has just ended has marked this side silent. A new round discards those
 	// marks.
-	if page.Round != c.rounds.latest.Next() && mostlySilent(page, roster) {
+	if page.Round != c.rounds.latest.Next() && c.mostlySilent(page, roster) {
 		c.beginRound(page.Round.Fresh(len(roster)), roster)
 		c.invite(sender)
 		return
@@ -244,8 +272,8 @@ func (c *Core) invite(r *row) {
 	c.noteContact(true)
 }
 
-func mostlySilent(page roll.Page, roster []*row) bool {
-	sheet := newSheet(page.Round, roster)
+func (c *Core) mostlySilent(page roll.Page, roster []*row) bool {
+	sheet := c.newSheet(page.Round, roster)
 	sheet.Merge(page, func(int) {})
 	return sheet.Count(roll.Silent) > sheet.Count(roll.Present)
 }

@@ -34,6 +34,7 @@ type roundProbes struct {
 // confirmation is what this node's own probes have found about the members that it is about to fail or restore.
 type confirmation struct {
 	silentUntil  time.Duration // they were silent
+	began        time.Duration // of the probe that found that
 	answersUntil time.Duration // a failed member has answered
 	retryAt      time.Duration
 }
@@ -89,7 +90,7 @@ func (c *Core) seemsDead(r *row) bool {
 func (c *Core) mayGuess(r *row) bool {
 	o := c.rounds.open
 	strained := c.now < c.mass.congestedUntil || c.controlsAreLate()
-	if before := o.previous; before != nil && o.uniform && before.markOf(r) == roll.Present {
+	if o.uniform && o.previous.markOf(r) == roll.Present {
 		return !strained && c.marksHaveSpread()
 	}
 	if strained {
@@ -141,7 +142,8 @@ func (c *Core) probeInRound(r *row, why purpose, reserved bool) bool {
 		Controls: c.roundControls(r), AnyControl: true,
 		Wait: min(time.Duration(min(c.rounds.deaf, maxDeafWait))*v.ProbeInterval, c.lateWait()),
 	}
-	if why == beforeVerdicts && c.now < c.rounds.returnsUntil { // the network is late or lossy rather than cut
+	kind := probeKind{waits: why == beforeVerdicts && c.now < c.rounds.returnsUntil}
+	if kind.waits { // the network is late or lossy rather than cut
 		probe.Wait = c.lateWait()
 	}
 	if len(probe.Controls) == 0 {
@@ -152,7 +154,7 @@ func (c *Core) probeInRound(r *row, why purpose, reserved bool) bool {
 		o.reserved++
 	}
 	c.probing = append(c.probing, pendingProbe{
-		subject: r.fact.name, inc: r.fact.inc, life: r.life, purpose: why,
+		subject: r.fact.name, inc: r.fact.inc, life: r.life, purpose: why, kind: kind, began: c.now,
 		expires: c.now + probeLife*v.ProbeInterval + probe.Wait,
 	})
 	c.effects = append(c.effects, probe)
@@ -227,8 +229,9 @@ func (c *Core) probedInRound(index int, in Probed) {
 		o.guesses = max(o.guesses-1, 0)
 		delete(o.probed, r)
 	case p.purpose == beforeVerdicts:
-		if c.now >= check.retryAt {
-			check.silentUntil, c.rounds.due = c.now+interval, c.now
+		repaired := c.now < c.rounds.returnsUntil && !p.kind.waits // silent members have returned since its pings
+		if c.now >= check.retryAt && !repaired {
+			check.silentUntil, check.began, c.rounds.due = c.now+interval, p.began, c.now
 		}
 	case p.purpose == forMark && p.accepted && !in.Refused:
 		c.mark(r, roll.Stalled)

@@ -83,7 +83,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Members of {{ $labels.job }} are flapping'
-          description: 'Agents are crashing and restarting, or packets are being lost. `heartbeat journal` shows the affected members. Raise verdict.silence to tolerate longer pauses.'
+          description: 'Members were declared failed and came back without a restart, on more than three occasions in an hour. `heartbeat journal` shows the affected members. Raise verdict.silence to tolerate longer pauses.'
 
       - alert: HeartbeatTableFull
         expr: increase(heartbeat_members_ignored_total[15m]) > 0

@@ -93,6 +93,17 @@ func (s *Sheet) raise(g *segment, i int, m Mark) bool {
 	return true
 }
 
+// Disputed reports whether peers have sent another roster for at least half of the segments.
+func (s *Sheet) Disputed() bool {
+	disputed := 0
+	for _, g := range s.segments {
+		if g.differed {
+			disputed++
+		}
+	}
+	return 2*disputed >= len(s.segments)
+}
+
 // Agreed reports whether peers have sent the member's segment, and all with this node's roster. Only then does the lack
 // of a mark mean anything.
 func (s *Sheet) Agreed(i int) bool {
