@@ -28,7 +28,7 @@ func TestProblemCodes(t *testing.T) {
 
 // TestPartitionFinding pins the fields and kinds of the finding of `heartbeat partitions`.
 func TestPartitionFinding(t *testing.T) {
-	nodes := syntax(t, "/heartbeat/internal/partition")
+	nodes := syntax(t, "/heartbeat/internal/diagnosis/partition")
 	offered := jsonFields(nodes)
 	for node := range nodes {
 		if spec, ok := node.(*ast.ValueSpec); ok && len(spec.Values) == 1 && types.ExprString(spec.Type) == "Kind" {
