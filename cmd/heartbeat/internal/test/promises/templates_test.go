@@ -14,7 +14,7 @@ import (
 // testTemplates pins the functions and fields of `heartbeat render`, and the output of a template that uses them.
 func testTemplates(t *testing.T, a *agent) {
 	var offered []string
-	for _, word := range literals(syntax(t, "/internal/render"), `[a-zA-Z]\w*`) {
+	for _, word := range literals(syntax(t, "/internal/discovery/render"), `[a-zA-Z]\w*`) {
 		_, plain := template.New("").Parse("{{" + word + "}}")
 		if _, err := render.Parse("t", "{{"+word+"}}"); err == nil && plain != nil {
 			offered = append(offered, "func "+word)
