@@ -434,7 +434,7 @@ func TestTrailingRoundReplacesNoAccusations(t *testing.T) {
 // Rule 14.
 func TestHealingDoesNotWaitForAnotherRoster(t *testing.T) {
 	for life, want := range map[uint32]bool{1: true, 2: false} {
-		z := loseThird(t, 20)
+		z := loseThird(t, 70) // four segments
 		z.pass(time.Minute)
 		z.step(Reached{"n1"})
 		z.mark, z.lives, z.sender = roll.Present, map[int]uint32{3: life}, 1

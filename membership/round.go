@@ -48,7 +48,7 @@ type rounds struct {
 	missing      map[*row]*absence
 	check        confirmation
 	deaf         int  // rounds in a row in which a probe's control was silent
-	disputed     bool // the other side of a split has another roster, so only refutations can bring it back
+	disputed     bool // the other side of a split has another roster, so some of its members need refutations
 	surveyed     bool // see noteUnmarked
 }
 

@@ -10,6 +10,7 @@ package roll
 
 import (
 	"math/bits"
+	"slices"
 	"sort"
 )
 
@@ -93,15 +94,9 @@ func (s *Sheet) raise(g *segment, i int, m Mark) bool {
 	return true
 }
 
-// Disputed reports whether peers have sent another roster for at least half of the segments.
+// Disputed reports whether some peer has sent another roster.
 func (s *Sheet) Disputed() bool {
-	disputed := 0
-	for _, g := range s.segments {
-		if g.differed {
-			disputed++
-		}
-	}
-	return 2*disputed >= len(s.segments)
+	return slices.ContainsFunc(s.segments, func(g segment) bool { return g.differed })
 }
 
 // Agreed reports whether peers have sent the member's segment, and all with this node's roster. Only then does the lack
