@@ -133,21 +133,17 @@ func (n *Node) RecallBoard(saved []byte) error {
 const referencesLast = 2 * time.Minute
 
 func (n *Node) recallDeparted(departed []board.Departed) {
-	last := n.expected.Load()
-	if last == nil || len(departed) == 0 {
+	if len(departed) == 0 {
 		return
 	}
-	if time.Since(last.asOf) <= referencesLast {
+	if n.joins.RanWithin(referencesLast) {
 		var all []uint64
 		for _, d := range departed {
 			all = append(all, d.References...)
 		}
 		n.services().RecallReferences(all)
 	}
-	if !last.hadPeers() { // it waits for nobody, and serves at once
-		last.hasBoards.Store(true)
-		n.restoreBoardOwners()
-	}
+	n.joins.RecalledBoards()
 }
 
 // AwaitBoard waits until every live member has all that this node has posted so far. Use it after a drain, before

@@ -75,7 +75,7 @@ func (n *Node) memberChanged(change membership.Change) {
 	if change.Before == membership.Failed && change.Member.State == membership.Alive {
 		n.boards.MemberReturned()
 	}
-	n.noteMemberAt(change.Member.Addr)
+	n.joins.MemberChanged(change.Member)
 	n.noteForUnreached(change.Kind)
 	n.events.Append(Event{Change: change})
 	n.viewChanged()

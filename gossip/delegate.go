@@ -48,8 +48,8 @@ func (d delegate) LocalState(join bool) []byte {
 	if join {
 		return d.n.detector.JoinState()
 	}
-	if sought := d.n.joins.Sought.Load(); sought != nil && d.n.seeksFormerMembers() {
-		return d.n.detector.SeekingState(*sought)
+	if sought := d.n.joins.Sought(); sought != nil {
+		return d.n.detector.SeekingState(sought)
 	}
 	return d.n.detector.LocalState()
 }
@@ -78,19 +78,12 @@ func (d delegate) NotifyMerge(others []*memberlist.Node) error {
 	}
 	if len(others) == 1 && !self { // a newcomer's list is firsthand, whereas others may have stale addresses
 		addr, _ := swim.UpAt(others[0])
-		n.joining.Claimed(others[0].Name, addr)
+		n.joins.Claimed(others[0].Name, addr)
 	}
 	if rival.IsValid() {
-		n.joining.Refused(rival, members)
-		return n.errNameConflict(rival)
+		n.joins.Refused(rival, members)
+		return n.joins.NameConflict(rival)
 	}
-	if self && live == nil {
-		n.joins.MetSelf.Add(1)
-	}
-	first := len(live) > 0 && !n.joins.MetOthers.Swap(true)
-	if first && len(live) > 1 && n.detector.Held() == 1 { // a single peer is a newcomer, which checks for itself
-		n.detector.Go(n.confirmFound)
-	}
-	n.joining.Met(live, n.joins.ByOperator.Load() > 0)
+	n.joins.Exchanged(live, self)
 	return nil
 }

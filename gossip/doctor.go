@@ -8,6 +8,7 @@ import (
 	"net/netip"
 
 	"heartbeat/gossip/internal/doctor"
+	"heartbeat/gossip/internal/joining"
 	"heartbeat/gossip/internal/seeds"
 	"heartbeat/gossip/transport"
 )
@@ -53,7 +54,7 @@ func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.A
 	host := doctor.Host{
 		Name: cfg.Name, Cluster: cfg.Cluster, AcceptPlain: cfg.AcceptPlain, SendPlain: cfg.SendPlain,
 		Bind: netip.AddrPortFrom(bind.Unmap(), uint16(port)), Advertise: netip.AddrPortFrom(advertise, uint16(port)),
-		Local: hostAddrs(), Allowed: cfg.AllowedNetworks, PacketSize: cfg.packetSize(), Timeout: cfg.ProbeTimeout,
+		Local: joining.HostAddrs(), Allowed: cfg.AllowedNetworks, PacketSize: cfg.packetSize(), Timeout: cfg.ProbeTimeout,
 		Seeds: seeds, Members: members, Resolver: net.DefaultResolver,
 	}
 	if cfg.Advertise != "" && cfg.AdvertisePort != 0 {
@@ -63,7 +64,7 @@ func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.A
 	if own := int(host.Advertise.Port()); cfg.Port != 0 && own != DefaultPort {
 		host.SeedPorts = []int{own, DefaultPort}
 	}
-	host.IsSelf = selfCheck(host.Advertise, bind.String(), port)
+	host.IsSelf = joining.SelfCheck(host.Advertise, bind.String(), port)
 	if cfg.Keyring != nil {
 		host.Keys = cfg.Keyring.ring.Active()
 	}

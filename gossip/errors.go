@@ -3,6 +3,7 @@ package gossip
 import (
 	"errors"
 
+	"heartbeat/gossip/internal/joining"
 	"heartbeat/gossip/internal/keyring"
 	"heartbeat/gossip/internal/sessions"
 	"heartbeat/gossip/internal/swim"
@@ -20,7 +21,7 @@ var (
 	// ErrNotFailed means that the member cannot be forced out, because it has not failed.
 	ErrNotFailed = errors.New("only failed members can be forced out")
 	// ErrNameConflict means that another node in the cluster already has this node's name.
-	ErrNameConflict = errors.New("another node already uses this name")
+	ErrNameConflict = joining.ErrNameConflict
 	// ErrNoSuchKey means that the key is not installed.
 	ErrNoSuchKey = keyring.ErrNone
 	// ErrPrimaryKey means that the key cannot be removed until another one is made primary.

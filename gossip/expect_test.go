@@ -28,16 +28,17 @@ func TestExpectRestoresOnlyWhatTheClusterLost(t *testing.T) {
 		}
 		want := []string{"ran failed 0s", "left left 1h0m0s", "failed failed 48h0m0s"}
 		for name, tt := range map[string]struct {
-			run  *lastRun
-			want []string
+			members []membership.Member
+			asOf    time.Time
+			want    []string
 		}{
-			"a short outage":                      {&lastRun{members: all, asOf: now}, want},
-			"others may have forgotten a leave":   {&lastRun{members: all, asOf: now.Add(-23 * time.Hour)}, nil},
-			"the node has joined another cluster": {&lastRun{members: all[2:], asOf: now}, nil},
+			"a short outage":                      {all, now, want},
+			"others may have forgotten a leave":   {all, now.Add(-23 * time.Hour), nil},
+			"the node has joined another cluster": {all[2:], now, nil},
 		} {
-			a.expected.Store(tt.run)
+			a.joins.Remember(tt.members, tt.asOf)
 			var got []string
-			for _, r := range a.absent() {
+			for _, r := range a.joins.Absent() {
 				got = append(got, fmt.Sprint(r.Name, " ", r.State, " ", r.Age.Truncate(time.Hour)))
 			}
 			if !slices.Equal(got, tt.want) {
@@ -59,20 +60,20 @@ func testRestoredRecords(t *testing.T, gap time.Duration) {
 		for first := range 2 {
 			nodes, now := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour }), time.Now()
 			addr, before := netip.MustParseAddrPort("127.0.0.1:1"), now.Add(-gap)
-			nodes[0].expected.Store(&lastRun{asOf: before, members: []membership.Member{
+			nodes[0].joins.Remember([]membership.Member{
 				nodes[1].Self(), {Name: "retired", Addr: addr, State: membership.Alive},
 				{Name: "crashed", Addr: addr, State: membership.Left, Since: before},
-			}})
-			nodes[1].expected.Store(&lastRun{asOf: now, members: []membership.Member{
+			}, before)
+			nodes[1].joins.Remember([]membership.Member{
 				nodes[0].Self(), {Name: "retired", Addr: addr, State: membership.Left, Since: now},
 				{Name: "crashed", Addr: addr, State: membership.Alive},
-			}})
+			}, now)
 			a, b := nodes[first], nodes[1-first]
-			a.restore(a.absent())
-			a.shareRecords()
+			a.joins.Restore(a.joins.Absent())
+			a.joins.ShareRecords()
 			eventually(t, func() error { return wantCounts(b, 2, 1, 1) })
-			b.restore(b.absent())
-			b.shareRecords()
+			b.joins.Restore(b.joins.Absent())
+			b.joins.ShareRecords()
 			for _, n := range nodes {
 				eventually(t, func() error {
 					return errors.Join(wantState(n, "retired", membership.Left), wantState(n, "crashed", membership.Failed))
@@ -86,7 +87,7 @@ func TestForceLeaveOfAMissingMemberReachesTheCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		nodes := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour })
 		missing := membership.Member{Name: "missing", Addr: netip.MustParseAddrPort("127.0.0.1:1"), State: membership.Alive}
-		nodes[0].expected.Store(&lastRun{asOf: time.Now(), members: []membership.Member{nodes[1].Self(), missing}})
+		nodes[0].joins.Remember([]membership.Member{nodes[1].Self(), missing}, time.Now())
 		if err := nodes[0].ForceLeave(t.Context(), missing.Name, false); err != nil {
 			t.Fatal(err)
 		}

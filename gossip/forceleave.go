@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/joining"
 )
 
 const (
@@ -23,7 +24,7 @@ func (n *Node) shareWithAll(ctx context.Context) (pause time.Duration, idle bool
 		return 0, true
 	}
 	var exchanges sync.WaitGroup
-	slots := make(chan struct{}, maxDials)
+	slots := make(chan struct{}, joining.MaxDials)
 	for _, m := range n.detector.Others() {
 		if !n.detector.Understands(m.Addr) {
 			continue

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/joining"
 	"heartbeat/gossip/internal/seeds"
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/membership"
@@ -171,7 +172,7 @@ func TestResolve(t *testing.T) {
 		{seed: "fe80::1%eth0", err: "fe80::1%eth0 is a link-local address"},
 		{seed: "[fe80::1]:7946", err: "give another address"},
 	} {
-		addrs, err := n.resolve(t.Context(), tc.seed, n.defaultPort(), func([]netip.AddrPort) {})
+		addrs, err := n.joins.Resolve(t.Context(), tc.seed, DefaultPort, func([]netip.AddrPort) {})
 		var got []string
 		for _, a := range addrs {
 			got = append(got, a.String())
@@ -200,7 +201,7 @@ func TestAllAddressesOfASeedGetTheirTurn(t *testing.T) {
 		for seed, want := range map[string]int{"many": count, "srv:service": count, "srv:few": count + 1} {
 			seen := make(map[netip.AddrPort]bool)
 			for range 200 { // one that is missed in all of them: 3 in 10^33
-				addrs, err := n.resolve(t.Context(), seed, DefaultPort, func([]netip.AddrPort) {})
+				addrs, err := n.joins.Resolve(t.Context(), seed, DefaultPort, func([]netip.AddrPort) {})
 				if err != nil || len(addrs) != seeds.Most {
 					t.Fatalf("%s: %d addresses, %v", seed, len(addrs), err)
 				}
@@ -252,7 +253,7 @@ func TestBusySeedIsAskedAgainQuietly(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		seed := start(t, quick("seed"))
 		var asked atomic.Int32
-		busy := int32(crowdedTries - 1)
+		busy := int32(joining.CrowdedTries - 1)
 		front := inFrontOf(t, seed, func() bool { return asked.Add(1) > busy })
 		c := quick("n1")
 		c.HealInterval = 0 // healing would sample the proxy too, and only Join's tries are to be counted
@@ -265,8 +266,8 @@ func TestBusySeedIsAskedAgainQuietly(t *testing.T) {
 		if _, err := n.Join(t.Context(), []string{front}); err == nil || !strings.Contains(err.Error(), "overloaded") {
 			t.Errorf("a seed that stays busy: %v", err)
 		}
-		if tries := asked.Load() + 1000; tries != crowdedTries {
-			t.Errorf("it was asked %d times, want %d", tries, crowdedTries)
+		if tries := asked.Load() + 1000; tries != joining.CrowdedTries {
+			t.Errorf("it was asked %d times, want %d", tries, joining.CrowdedTries)
 		}
 	})
 }

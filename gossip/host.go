@@ -31,7 +31,7 @@ func (h componentHost) Incomplete() bool {
 		return false
 	}
 	doubtsMembers := h.StartsInDoubt() || h.ResumesInDoubt()
-	return h.n.boards.Incomplete() || h.n.awaitsCluster() || doubtsMembers
+	return h.n.boards.Incomplete() || h.n.joins.AwaitsCluster() || doubtsMembers
 }
 
 func (h componentHost) Post(key string, kind uint8, body []byte) error {

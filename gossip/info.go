@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/boards"
+	"heartbeat/gossip/internal/joining"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -63,9 +64,10 @@ func (n *Node) Info() Info {
 			bind = net.JoinHostPort("::", strconv.Itoa(n.cfg.Port))
 		}
 	}
+	join := n.JoinState() // before the results that end a confirmation
 	info := Info{
 		StateMissing:      n.boards.Missing(),
-		Confirming:        n.joins.Confirming(), // read before the results that end it
+		Confirming:        join.Phase == joining.Confirming,
 		Name:              n.cfg.Name,
 		Cluster:           n.cfg.Cluster,
 		Profile:           n.cfg.Profile,
@@ -83,8 +85,8 @@ func (n *Node) Info() Info {
 		PendingBroadcasts: n.detector.PendingOrders(),
 		ViewVersion:       view.Version(),
 	}
-	if refusal := n.joins.Refusal(); refusal != nil {
-		info.Refusal = refusal.Error()
+	if join.Phase == JoinRefused {
+		info.Refusal = join.Reason.Error()
 	}
 	info.Unreachable, info.Vanished = view.CountAbsent()
 	if own, ok := n.detector.Digests().Own(); ok {

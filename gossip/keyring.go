@@ -79,7 +79,7 @@ func (k *Keyring) Remove(id string) error { return k.ring.Remove(id) }
 func (n *Node) rotationConfig() rotation.Config {
 	c := &n.cfg
 	cfg := rotation.Config{KeyID: keyring.ID, Plain: c.AcceptPlain || c.SendPlain, ProbeInterval: c.ProbeInterval}
-	cfg.Missing, cfg.SilentSeeds = n.mayReturn, n.silentSeeds
+	cfg.Missing, cfg.SilentSeeds = n.joins.MayReturn, n.joins.SilentSeeds
 	if c.Keyring != nil {
 		cfg.Keyring = c.Keyring.ring
 	}

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"fmt"
 	"net/netip"
 	"time"
 )
@@ -13,19 +12,6 @@ import (
 // call Leave, which members would apply to its replacement.
 // Info.Refusal then names the owner, and the node can only be closed.
 func (n *Node) Displaced() <-chan struct{} { return n.displaced }
-
-func (n *Node) errNameConflict(owner netip.AddrPort) error {
-	return fmt.Errorf("%w: %q is the node at %s; give this node (%s) another name",
-		ErrNameConflict, n.cfg.Name, owner, n.detector.Address())
-}
-
-// checkName returns an error while the node must leave its name to the owner, which runs or may be restarting.
-func (n *Node) checkName() error {
-	if owner, ok := n.joining.Owner(); ok && !n.detector.Left() { // a leave is confirmed by an exchange too
-		return n.errNameConflict(owner)
-	}
-	return nil
-}
 
 // yieldHandOver bounds how long this node's leads keep the owner waiting.
 const yieldHandOver = 5 * time.Second
@@ -39,13 +25,13 @@ func (n *Node) yieldName(ctx context.Context, owner netip.AddrPort) {
 	if err := n.Leave(ctx); err != nil {
 		n.cfg.Logger.Warn().Err(err).Msg("other members did not confirm the leave")
 	}
-	n.joins.Refuse(n.errNameConflict(owner))
+	n.joins.Refuse(n.joins.NameConflict(owner))
 	// This makes the owner a member before a restart of this node could take the name. Only the owner's half succeeds.
 	_ = n.detector.Join(owner.String())
 }
 
 func (n *Node) replacedBy(successor netip.AddrPort) {
 	n.cfg.Logger.Error().Stringer("successor", successor).Msg("another host has replaced this node in the cluster")
-	n.joins.Refuse(n.errNameConflict(successor))
+	n.joins.Refuse(n.joins.NameConflict(successor))
 	close(n.displaced)
 }

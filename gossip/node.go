@@ -51,22 +51,17 @@ type Node struct {
 	servicesEnded atomic.Bool           // the node has withdrawn its services for good
 	ownServices   *services.Publisher
 	lastServices  atomic.Pointer[Services]
-	summary       atomic.Pointer[[]byte]      // for wire.About.Links
-	expected      atomic.Pointer[lastRun]     // nil without Expect
-	missedSeeds   atomic.Pointer[[]string]    // see noteMissedSeeds
-	lastJoins     atomic.Pointer[JoinHistory] // never nil
-	detouring     *wait.Worker                // runs shareWithUnreached
-	sharing       *wait.Worker                // runs shareWithAll
+	summary       atomic.Pointer[[]byte] // for wire.About.Links
+	detouring     *wait.Worker           // runs shareWithUnreached
+	sharing       *wait.Worker           // runs shareWithAll
 
-	joining   *joining.Watcher
-	joins     *joining.Attempts
+	joins     *joining.Joiner
 	displaced chan struct{}
 
 	turn    wait.Mutex // serializes changes of tags
 	leaving sync.Mutex // serializes Leave
 	tags    atomic.Pointer[localTags]
-	life    uint32      // distinguishes this process from earlier ones of the same name
-	ownPort atomic.Bool // a seed without a port means this node's port, not DefaultPort
+	life    uint32 // distinguishes this process from earlier ones of the same name
 }
 
 // localTags are this node's tags with their encoding, replaced as one.
@@ -100,20 +95,19 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("cannot encode the tags: %w", err)
 	}
 	n.tags.Store(tags)
-	n.lastJoins.Store(new(JoinHistory))
 	if err := n.openSockets(); err != nil {
 		return nil, err
 	}
 	if n.detector, err = swim.New(n.detectorConfig()); err == nil {
 		n.sharing = wait.NewWorker(n.detector.Go, n.shareWithAll, nil)
 		n.detouring = wait.NewWorker(n.detector.Go, n.shareWithUnreached, nil)
-		n.buildComponents()
+		n.buildComponents(n.sockets != nil && cfg.Port != 0)
 		err = n.detector.Start(swim.Hooks{
 			Identify: identify, OnChange: n.memberChanged, OnReachability: n.reachabilityChanged, OnProbe: n.probed,
 			OnUnwitnessedLeave: n.boards.Forget,
 			OnRoute:            n.viewChanged,
-			OnAddressProblem:   n.joining.AddressProblemChanged,
-			State:              n.boards, Seeds: seedResolver{n, n.newLookups()},
+			OnAddressProblem:   n.joins.AddressProblemChanged,
+			State:              n.boards, Seeds: n.joins.Seeds(),
 			OnCheckup: doctor.NewResponder(callbacks{n.detector, n}, n.detector.Allowed).Respond,
 		})
 	}
@@ -132,7 +126,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	return n, nil
 }
 
-func (n *Node) buildComponents() {
+func (n *Node) buildComponents(ownPort bool) {
 	cfg, h := n.cfg, componentHost{n.detector, n}
 	n.channel = channel.New(n.detector, channel.Config{
 		Name: cfg.Name, ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout,
@@ -147,15 +141,13 @@ func (n *Node) buildComponents() {
 	n.ownServices = services.NewPublisher(n.boards, cfg.Name, uint8(SlotService))
 	declared := tasks.New(h, tasks.Config{Kind: uint8(slotTasks), Leaders: n.leaders})
 	n.displaced = make(chan struct{})
-	watcher := joining.Component(h, n.detector, joining.Config{
-		ProbeInterval: cfg.ProbeInterval, MaxMembers: cfg.MaxMembers, Renaming: cfg.renaming(),
-		ProbeTimeout: cfg.ProbeTimeout, ForgetFailed: cfg.ForgetFailed, Yield: n.yieldName,
-		Replaced: n.replacedBy,
-	})
-	n.joining = watcher.API.(*joining.Watcher)
-	n.joins = joining.NewAttempts(n.detector, joining.Limits{
-		Name: cfg.Name, MaxMembers: cfg.MaxMembers,
+	n.joins = joining.New(h, n.detector, n.boards, joining.Config{
+		Name: cfg.Name, Bind: cfg.Bind, Advertise: cfg.Advertise, DefaultPort: DefaultPort, MaxMembers: cfg.MaxMembers,
 		ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout, StreamTimeout: cfg.StreamTimeout,
+		GossipInterval: cfg.GossipInterval, ForgetFailed: cfg.ForgetFailed, ForgetLeft: cfg.ForgetLeft,
+		Resolver: cfg.Resolver, Sockets: n.sockets, OwnPort: ownPort, Renaming: cfg.renaming(),
+		Yield: n.yieldName, Replaced: n.replacedBy, ViewIsCurrent: n.viewIsCurrent,
+		AdvertiseReadmission: n.advertiseReadmission, AwaitsReadmission: n.AwaitsReadmission,
 	})
 	monitor := links.Component(h, links.Config{
 		Pauses: h.Pauses(), Health: h.LocalHealth,
@@ -169,13 +161,13 @@ func (n *Node) buildComponents() {
 		{Name: "boards", Store: &Store{Name: "board", Save: n.SaveBoard, Restore: n.RecallBoard}},
 		services.Component(h, uint8(SlotService), cfg.ServiceNetworks, n.tellServices),
 		announcements.Component(h, uint8(SlotAnnouncement), n.tellAnnouncement),
-		election.Component(h, uint8(SlotLead), cfg.Clock, n.unseen, declared.All),
+		election.Component(h, uint8(SlotLead), cfg.Clock, n.joins.Unseen, declared.All),
 		declared.Component(),
 		sessions.Component(h, n.sessionsConfig()),
 		status.Component(h, cfg.ProbeInterval, n.statusFacts),
 		rotation.Component(h, n.rotationConfig()),
 		monitor,
-		watcher,
+		n.joins.Component(),
 	}
 	n.boards.OnChange(n.stateChanged)
 }
@@ -205,7 +197,6 @@ func (n *Node) openSockets() error {
 	if err != nil {
 		return err
 	}
-	n.ownPort.Store(n.cfg.Port != 0)
 	n.sockets, n.cfg.Transport, n.cfg.Port = tr, tr, tr.Port()
 	return nil
 }

@@ -540,7 +540,7 @@ func TestSeedsWithoutAPort(t *testing.T) {
 		t.Errorf("two nodes on one machine: %+v, %v", res, err)
 	}
 	eventually(t, func() error { return wantCounts(first, 2, 0, 0) })
-	if port := sharing.defaultPort(); port != DefaultPort {
+	if port := sharing.joins.SeedPort(); port != DefaultPort {
 		t.Errorf("healing looks at port %d", port)
 	}
 }
@@ -558,7 +558,7 @@ func TestJoinUntilRetriesUntilTheSeedIsThere(t *testing.T) {
 			if attempt == 1 {
 				seed = start(t, c)
 			}
-			if wait < minJoinWait/2 || wait > maxJoinWait {
+			if wait < 250*time.Millisecond || wait > 30*time.Second {
 				t.Errorf("attempt %d waits %v", attempt, wait)
 			}
 		})

@@ -66,7 +66,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	}
 	n.detector.RepeatLeave()
 	n.detector.TellLeavers()
-	if n.confide(ctx, others) || len(n.detector.Others()) == 0 {
+	if n.joins.Confide(ctx, others) || len(n.detector.Others()) == 0 {
 		return stranded
 	}
 	err = fmt.Errorf("the leave may not have reached the other members, which would then declare this node failed: %w", cmp.Or(err, errNobodyTold))
@@ -126,18 +126,6 @@ func (n *Node) confidants() []string {
 	return random.Some(addrs, maxConfidants)
 }
 
-// confide exchanges state with the given members, so that they know of the
-// leave even when the few packets that carry it are lost, and says whether one
-// of them does. In a small cluster the engine sends as few as two, and members
-// that have just failed get their share.
-func (n *Node) confide(ctx context.Context, addrs []string) bool {
-	targets := make([]*SeedError, len(addrs))
-	for i, addr := range addrs {
-		targets[i] = &SeedError{Seed: addr, Addr: addr}
-	}
-	return slices.ContainsFunc(n.tryTargets(ctx, targets, n.joinPatiently), func(t *SeedError) bool { return t.Err == nil })
-}
-
 // UpdateTags sets and removes tags of this node, gossips the change, and returns the resulting tags. If they exceed the
 // size limit, nothing changes. If the change cannot be sent in time, it returns an error, but the tags have changed
 // locally and other members learn them at the next state exchange.
@@ -179,8 +167,8 @@ func (n *Node) ForceLeave(ctx context.Context, name string, prune bool) error {
 		return err
 	}
 	defer n.detector.End()
-	if n.restore(slices.DeleteFunc(n.absent(), func(r membership.Record) bool { return r.Name != name })) {
-		defer n.shareRecords() // the others ignore an order about a member that they do not know
+	if n.joins.Restore(slices.DeleteFunc(n.joins.Absent(), func(r membership.Record) bool { return r.Name != name })) {
+		defer n.joins.ShareRecords() // the others ignore an order about a member that they do not know
 	}
 	m, ok := n.View().Member(name)
 	switch {

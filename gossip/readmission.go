@@ -1,12 +1,9 @@
 package gossip
 
 import (
-	"context"
 	"maps"
-	"slices"
 	"time"
 
-	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/joining"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -26,11 +23,7 @@ func LeavesAround(before, after *membership.View) map[string]time.Duration {
 
 // ExpectLeaves precedes ExpectReadmission with the result of LeavesAround. Without it, nodes that have stopped together
 // are readmitted only when all of them have returned, instead of most.
-func (n *Node) ExpectLeaves(leaves map[string]time.Duration) {
-	if last := n.expected.Load(); last != nil {
-		last.leaves.Store(new(joining.Leaves(maps.Clone(leaves))))
-	}
-}
+func (n *Node) ExpectLeaves(leaves map[string]time.Duration) { n.joins.ExpectLeaves(leaves) }
 
 // ExpectReadmission follows ExpectStableView if the last run has left the cluster, or still awaited its readmission.
 // Call it before the node joins. The node then counts toward no majority until it reaches most of the members that
@@ -38,74 +31,10 @@ func (n *Node) ExpectLeaves(leaves map[string]time.Duration) {
 // members just before Leave, or nodes that leave together each take the others for gone.
 //
 // Without it, nodes that leave and start again beyond a partition form a second majority.
-func (n *Node) ExpectReadmission(unaware []string) {
-	last := n.expected.Load()
-	if last == nil || n.outdated(last) {
-		return
-	}
-	unaware = slices.Clone(unaware)
-	stable := slices.Clone(n.savedStableView(last))
-	for _, m := range last.members {
-		wasRunning := m.State == membership.Alive || m.State == membership.Suspect
-		if wasRunning || last.nearbyLeaves().Together(m) { // it may have stayed, however new it was
-			stable = append(stable, membership.StableHash(m.Name))
-		}
-	}
-	last.stable.Store(&stable)
-	n.advertiseReadmission(membership.MissesStayers)
-	n.detector.Go(func(ctx context.Context) {
-		for pause := n.cfg.GossipInterval; n.AwaitsReadmission() && wait.For(ctx, pause); {
-			if !last.leavesFinal.Load() && n.mostReturned(last) && n.viewIsCurrent() {
-				last.leavesFinal.Store(true)
-			}
-			n.correctRecords(last)
-			earned := n.earnedReadmission(last, unaware)
-			if earned == membership.MissesStayers || n.viewIsCurrent() {
-				n.advertiseReadmission(earned)
-			}
-			if time.Since(n.detector.Started()) > aloneProbes*n.cfg.ProbeInterval {
-				pause = n.cfg.ProbeInterval
-			}
-		}
-		if !n.AwaitsReadmission() {
-			last.leavesFinal.Store(true)
-			n.correctRecords(last)
-		}
-	})
-}
-
-func (n *Node) mostReturned(last *lastRun) (most bool) {
-	view := n.View()
-	n.detector.Read(func(c *membership.Core) {
-		most = last.nearbyLeaves().MostReturned(last.members, view, c.AwaitsReadmission)
-	})
-	return most
-}
-
-// correctRecords overrides restored records of the members that stopped together with this node: a failure once their
-// leaves are final, and until then an older leave. Members without a record still get the usual time to return,
-// unless this node keeps waiting: another one may have exited too early to hear of their leaves.
-func (n *Node) correctRecords(last *lastRun) {
-	overdue := n.AwaitsReadmission() && time.Since(n.detector.Started()) > aloneProbes*n.cfg.ProbeInterval/2
-	early := overdue && last.leavesFinal.Load() && !last.restored.Load()
-	corrections := slices.DeleteFunc(n.lacking(last), func(r membership.Record) bool {
-		_, listed := n.View().Member(r.Name)
-		return !listed && !early || !last.nearbyLeaves().Together(membership.Member{Name: r.Name})
-	})
-	if n.restore(corrections) {
-		n.shareRecords()
-	}
-}
+func (n *Node) ExpectReadmission(unaware []string) { n.joins.ExpectReadmission(unaware) }
 
 // AwaitsReadmission reports whether the next run needs ExpectReadmission even if this one does not leave.
 func (n *Node) AwaitsReadmission() bool { return n.tags.Load().returning != membership.Readmitted }
-
-func (n *Node) earnedReadmission(last *lastRun, unaware []string) (earned membership.Readmission) {
-	absent := n.awaited(last, n.absent())
-	n.inherit(last)
-	n.detector.Sequence(func(c *membership.Core) { earned = c.Readmission(absent, unaware) })
-	return earned
-}
 
 // advertiseReadmission does nothing once the node leaves, so that its next run finds the step that the others know.
 func (n *Node) advertiseReadmission(step membership.Readmission) {

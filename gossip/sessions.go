@@ -17,7 +17,7 @@ func (n *Node) sessionsConfig() sessions.Config {
 	c := n.cfg
 	limits := session.Limits{Sessions: c.MaxSessions, Pending: c.MaxPendingReleases, Retention: c.ReleaseRetention}
 	return sessions.Config{
-		Limits: limits, Grace: c.SessionGrace, MissesNobody: n.missesNobody, ConfirmMajority: n.confirmMajority,
+		Limits: limits, Grace: c.SessionGrace, MissesNobody: n.joins.MissesNobody, ConfirmMajority: n.confirmMajority,
 	}
 }
 

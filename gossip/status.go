@@ -22,7 +22,7 @@ func (n *Node) membershipProblems() (problems []Problem) {
 			problems = append(problems, Problem{Code: "member_failed", Args: map[string]string{"member": m.Name}})
 		}
 	}
-	for _, r := range n.absent() {
+	for _, r := range n.joins.Absent() {
 		if r.State == membership.Failed {
 			problems = append(problems, Problem{Code: "member_missing", Args: map[string]string{"member": r.Name}})
 		}

@@ -124,13 +124,7 @@ type agent struct {
 	ended   chan error           // the API or the name server has stopped answering
 	leaving chan struct{}        // closed when the node has left by the API
 
-	// joined tells that a seed or a member of the last run has answered, or
-	// that there is none to ask; accompanied, that another member was alive at
-	// the last look.
-	joined, accompanied atomic.Bool
-	known               []membership.Member // of the last run
-	// formerMember says that an earlier run was in a cluster, so this one need not wait for a seed without end.
-	formerMember bool
+	known []membership.Member // of the last run
 	// fallback replaces known after a clean stop: see rejoin. Owned by serve.
 	fallback []membership.Member
 	// stopped says that the agent ends without having been told to leave its cluster.
@@ -141,8 +135,6 @@ type agent struct {
 	restarting bool
 	// failed says that an error stops the agent, so its next run rejoins.
 	failed atomic.Bool
-	// refusals are why the last attempt to join failed; nil before one has.
-	refusals atomic.Pointer[refusals]
 	// seeds are those of the latest join; nil before the first.
 	seeds atomic.Pointer[[]string]
 

@@ -177,10 +177,10 @@ func (p *api) logAddresses(line *zerolog.Event) {
 
 // ready tells whether the node takes part in its cluster.
 func (a *agent) ready() (bool, string) {
-	switch {
-	case a.node.Info().Refusal != "":
+	switch join := a.node.JoinState(); {
+	case join.Phase == gossip.JoinRefused:
 		return false, "joining: this node is not a member"
-	case !a.takenIn():
+	case !join.Serves:
 		return false, "joining: no seed has accepted this node yet"
 	case a.node.Info().AddressProblem != "":
 		return false, "gossip with the other members does not work"
@@ -190,36 +190,31 @@ func (a *agent) ready() (bool, string) {
 	return true, ""
 }
 
-func (a *agent) takenIn() bool {
-	info := a.node.Info()
-	met := a.joined.Load() || a.accompanied.Load() && !info.Confirming
-	isolated := a.formerMember && a.node.RestartWaitIsOver()
-	return (met || isolated) && info.Refusal == ""
-}
-
 // synchronized reports whether the node has joined its cluster and received the services of the other members.
-func (a *agent) synchronized() bool { return a.takenIn() && !a.node.Services().Incomplete() }
+func (a *agent) synchronized() bool {
+	return a.node.JoinState().Serves && !a.node.Services().Incomplete()
+}
 
 // whyNotReady is what the log says of the node's address or of the last attempt
 // to join, in one line.
 func (a *agent) whyNotReady() string {
-	if refusal := a.node.Info().Refusal; refusal != "" {
-		return refusal
-	}
-	if a.takenIn() {
+	join := a.node.JoinState()
+	switch {
+	case join.Serves:
 		return a.node.Info().AddressProblem
-	}
-	refused := a.refusals.Load()
-	if refused == nil {
+	case join.Reason == nil:
 		return ""
+	case join.Phase == gossip.JoinRefused:
+		return join.Reason.Error()
 	}
-	shown := refused.failed[:min(len(refused.failed), maxRefusalsShown)]
+	failed := describeFailures(join.Reason, a.currentSeeds(), len(a.known))
+	shown := failed[:min(len(failed), maxRefusalsShown)]
 	text := strings.Join(shown, "; ")
-	if more := len(refused.failed) - len(shown); more > 0 {
+	if more := len(failed) - len(shown); more > 0 {
 		text += fmt.Sprintf("; %d more are in the log", more)
 	}
-	if refused.advice != "" {
-		text += "; " + refused.advice
+	if advice := adviceOn(join.Reason); advice != "" {
+		text += "; " + advice
 	}
 	return text
 }

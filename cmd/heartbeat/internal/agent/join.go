@@ -17,17 +17,16 @@ import (
 func (a *agent) join(ctx context.Context, seeds []string) {
 	a.stopJoin()
 	ctx, a.stopJoin = context.WithCancel(ctx)
-	a.refusals.Store(nil)
 	a.seeds.Store(&seeds)
 	var known []membership.Member
-	if !a.joined.Load() { // afterwards they are in the view
+	if !a.node.JoinState().Joined { // afterwards they are in the view
 		known = a.known
 	}
 	fallback := a.fallback
 	a.fallback = nil // other seeds may be meant to lead to another cluster
 	if len(seeds)+len(known) == 0 {
 		a.tryOnce(ctx, fallback)
-		a.joined.Store(true)
+		a.node.EndSeedWait()
 		a.log.Info().Msg("no seeds are set and no members are known: the node is alone until another one joins it (cluster.seeds)")
 		return
 	}
@@ -51,7 +50,6 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback [
 		settled()
 		a.savers.members.Schedule() // for the JoinHistory
 		failed := describeFailures(err, seeds, len(known))
-		a.refusals.Store(&refusals{failed: failed, advice: adviceOn(err)})
 		a.log.Warn().Int("attempt", attempt).Stringer("next_try_in", wait.Round(time.Millisecond)).Strs("failed", failed).
 			Msg("no seed has accepted this node")
 	})
@@ -62,7 +60,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback [
 		a.log.Error().Str("error", oneLine(err)).Msg("gave up joining")
 		return
 	}
-	a.joined.Store(true)
+	a.node.EndSeedWait()
 	a.node.SetSeeds(seeds) // not the members of the last run: who fails is tried again anyway
 	if len(result.Joined) == 0 {
 		a.log.Info().Strs("seeds", seeds).Stringer("own_addr", a.node.Self().Addr).
@@ -74,12 +72,6 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback [
 		line = line.Strs("failed", failures)
 	}
 	line.Msg("joined the cluster")
-}
-
-// refusals are why an attempt to join has failed.
-type refusals struct {
-	failed []string
-	advice string
 }
 
 // adviceOn returns advice only if no seed has an address.

@@ -41,11 +41,10 @@ func (a *agent) observe(ctx context.Context, follow func(*membership.View) bool)
 	}
 }
 
-// tell keeps readiness and the service manager up to date.
+// tell keeps the service manager up to date.
 func (a *agent) tell(ctx context.Context) {
 	told := ""
 	a.observe(ctx, func(view *membership.View) bool {
-		a.accompanied.Store(view.Count(membership.Alive) > 1)
 		status := statusOf(view)
 		if status == told {
 			return true

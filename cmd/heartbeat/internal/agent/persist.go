@@ -83,7 +83,9 @@ func (a *agent) recall(cfg gossip.Config) {
 			a.node.KeepAddress(netip.Addr{})
 		}
 	}
-	a.formerMember = members.member
+	if members.member {
+		a.node.LimitSeedWait()
+	}
 	if members.owner.Node == self {
 		a.node.ExpectJoinHistory(members.joins)
 	}

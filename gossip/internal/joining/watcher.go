@@ -1,6 +1,3 @@
-// Package joining holds the state of a node's joins, and reports what can go wrong although every exchange succeeds:
-// the cluster does not admit the node, two clusters become one, two hosts have one address or name, the member table
-// is full, or a member advertises an address that nobody reaches.
 package joining
 
 import (
@@ -15,6 +12,7 @@ import (
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -48,42 +46,11 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Command: "heartbeat config show", RunOn: "$node"},
 })
 
-// Detector is what the component needs beyond component.Host.
-type Detector interface {
-	AddressProblem() string
-	AddressAdvice() (better netip.Addr, peer netip.AddrPort)
-	AnnounceMerge(wire.Merged)
-	LastMerge() (notice wire.Merged, reason string, at time.Time)
-	LastRefused() (name string, at time.Time)
-
-	Cluster
-	Left() bool
-	IsSelf() func(netip.AddrPort) bool
-	Allowed(netip.Addr) bool
-	Send(to netip.AddrPort, message []byte) bool
-	SendOnStream(ctx context.Context, to membership.Member, message []byte) error
-	Ping(ctx context.Context, m membership.Member, timeout time.Duration) (time.Duration, bool)
-	PingTCP(ctx context.Context, m membership.Member, timeout time.Duration) bool
-	PingVia(ctx context.Context, m membership.Member, via []netip.AddrPort, timeout time.Duration) bool
-}
-
-// Config is what the component needs of the node's settings.
-type Config struct {
-	ProbeInterval time.Duration
-	MaxMembers    int
-	Renaming      string // the setting that accepts a second cluster name, if one is set
-
-	ProbeTimeout, ForgetFailed time.Duration
-	// Yield makes the node leave its name to the owner. It is called at most once.
-	Yield func(ctx context.Context, owner netip.AddrPort)
-	// Replaced is called instead if the cluster has given the name to another host.
-	Replaced func(successor netip.AddrPort)
-}
-
-// Watcher is the component's API. It is safe for concurrent use.
+// Watcher reports what can go wrong although every exchange succeeds: two clusters become one, two hosts have one
+// address or name, the member table is full, or a member advertises an address that nobody reaches.
 type Watcher struct {
 	host     component.Host
-	detector Detector
+	detector *swim.Detector
 	cfg      Config
 	notifier *wait.Worker
 	dispute  dispute
@@ -116,13 +83,6 @@ const (
 	// These say how long status shows an event.
 	mergeShown, refusalShown = time.Hour, 2 * time.Minute
 )
-
-// Component adds these reports to a node. It has no name, because it adds nothing to the HTTP API.
-func Component(h component.Host, d Detector, cfg Config) component.Component {
-	w := &Watcher{host: h, detector: d, cfg: cfg}
-	w.notifier = wait.NewWorker(h.Go, w.notify, nil)
-	return component.Component{API: w, Topic: topic, OnMessage: w.receive, Problems: w.problems}
-}
 
 // AddressProblemChanged starts the notices. A survey cannot ask an unreachable node, but that can still send.
 func (w *Watcher) AddressProblemChanged() { w.notifier.WakeUp() }

@@ -1,0 +1,157 @@
+package joining
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/boards"
+	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/internal/seeds"
+	"heartbeat/gossip/internal/swim"
+	"heartbeat/gossip/transport"
+	"heartbeat/membership"
+)
+
+// Config has the node's settings of the same names, and its callbacks.
+type Config struct {
+	Name, Bind, Advertise                      string
+	DefaultPort, MaxMembers                    int
+	ProbeInterval, ProbeTimeout, StreamTimeout time.Duration
+	GossipInterval, ForgetFailed, ForgetLeft   time.Duration
+
+	Resolver seeds.Resolver       // nil for the system's
+	Sockets  *transport.Transport // nil if the caller supplied the transport
+	OwnPort  bool                 // the port was not picked at random
+	Renaming string               // the setting that accepts a second cluster name, if one is set
+
+	// Yield makes the node leave its name to the owner. It is called at most once.
+	Yield func(ctx context.Context, owner netip.AddrPort)
+	// Replaced is called instead if the cluster has given the name to another host.
+	Replaced                         func(successor netip.AddrPort)
+	AdvertiseReadmission             func(membership.Readmission)
+	AwaitsReadmission, ViewIsCurrent func() bool
+}
+
+// Joiner runs a node's joins. It is safe for concurrent use.
+type Joiner struct {
+	Watcher
+	boards  *boards.Replicator
+	changed chan struct{} // signals a change of the view
+
+	stepping sync.Mutex
+	progress progress // guarded by stepping
+
+	metSelf     atomic.Uint64               // state exchanges with this node itself
+	byOperator  atomic.Int32                // joins in progress that began with other members in the view
+	ownPort     atomic.Bool                 // a seed without a port means this node's port, not the default one
+	sought      atomic.Pointer[[]uint32]    // nil if the node has tried no saved members
+	expected    atomic.Pointer[lastRun]     // nil without Expect
+	missedSeeds atomic.Pointer[[]string]    // see noteMissedSeeds
+	lastJoins   atomic.Pointer[JoinHistory] // never nil
+}
+
+// New returns the Joiner of a node that has met nobody.
+func New(h component.Host, d *swim.Detector, b *boards.Replicator, cfg Config) *Joiner {
+	j := &Joiner{Watcher: Watcher{host: h, detector: d, cfg: cfg}, boards: b, changed: make(chan struct{}, 1)}
+	j.progress.phase = Seeking
+	j.notifier = wait.NewWorker(h.Go, j.notify, nil)
+	j.ownPort.Store(cfg.OwnPort)
+	j.lastJoins.Store(new(JoinHistory))
+	return j
+}
+
+// Component has no name, because it adds nothing to the HTTP API.
+func (j *Joiner) Component() component.Component {
+	return component.Component{API: &j.Watcher, Topic: topic, OnMessage: j.receive, Problems: j.problems}
+}
+
+func (j *Joiner) step(e event, reason error) (before Phase) {
+	j.stepping.Lock()
+	defer j.stepping.Unlock()
+	before = j.progress.phase
+	j.progress.step(e, reason)
+	return before
+}
+
+// State is gossip.Node.JoinState.
+func (j *Joiner) State() State {
+	hasPeer := j.detector.Held() > 1
+	j.stepping.Lock()
+	defer j.stepping.Unlock()
+	return j.progress.state(hasPeer, j.RestartWaitIsOver())
+}
+
+// SetSeedWait shortens the wait for a seed.
+func (j *Joiner) SetSeedWait(w SeedWait) {
+	j.stepping.Lock()
+	defer j.stepping.Unlock()
+	j.progress.wait = max(j.progress.wait, w)
+}
+
+// Refuse records why this node is no longer a member.
+func (j *Joiner) Refuse(why error) { j.step(rejected, why) }
+
+func (j *Joiner) refusal() error {
+	if s := j.State(); s.Phase == Refused {
+		return s.Reason
+	}
+	return nil
+}
+
+// Exchanged takes the other live members of a peer before its list is merged, and whether that has this node.
+func (j *Joiner) Exchanged(live []string, self bool) {
+	if len(live) > 0 {
+		j.meet(len(live) > 1 && j.detector.Held() == 1) // a single peer is a newcomer, which checks for itself
+	} else if self {
+		j.metSelf.Add(1)
+	}
+	j.Met(live, j.byOperator.Load() > 0)
+}
+
+// MemberChanged follows each change of the view. It does not block.
+func (j *Joiner) MemberChanged(m membership.Member) {
+	j.noteMemberAt(m.Addr)
+	if !m.Local && m.State == membership.Alive {
+		j.meet(false)
+	}
+	select {
+	case j.changed <- struct{}{}:
+	default:
+	}
+}
+
+// meet completes a membership that no join of this node has begun, but healing or another node's join.
+func (j *Joiner) meet(check bool) {
+	before := j.step(met, nil)
+	if before != Seeking {
+		return
+	}
+	j.detector.Go(func(ctx context.Context) {
+		wait.For(ctx, j.cfg.ProbeInterval) // for the merge, and for a join of its own to take over
+		before := j.step(checkDue, nil)
+		if before != Found {
+			return
+		}
+		defer j.endConfirmation()
+		if !check || ctx.Err() != nil {
+			return
+		}
+		if err := j.confirmJoin(ctx, nil); errors.Is(err, ErrNotAdmitted) {
+			log := j.host.Logger()
+			log.Warn().Err(err).Msg("this node has met its cluster, but is not a member")
+		}
+	})
+}
+
+func (j *Joiner) endConfirmation() {
+	if j.detector.Held() > 1 {
+		j.step(confirmed, nil)
+	} else {
+		j.step(foundNobody, nil)
+	}
+}

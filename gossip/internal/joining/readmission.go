@@ -1,0 +1,85 @@
+package joining
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/membership"
+)
+
+// ExpectLeaves is gossip.Node.ExpectLeaves.
+func (j *Joiner) ExpectLeaves(leaves map[string]time.Duration) {
+	if last := j.expected.Load(); last != nil {
+		last.leaves.Store(new(Leaves(maps.Clone(leaves))))
+	}
+}
+
+// ExpectReadmission is gossip.Node.ExpectReadmission.
+func (j *Joiner) ExpectReadmission(unaware []string) {
+	last := j.expected.Load()
+	if last == nil || j.outdated(last) {
+		return
+	}
+	unaware = slices.Clone(unaware)
+	stable := slices.Clone(j.savedStableView(last))
+	for _, m := range last.members {
+		wasRunning := m.State == membership.Alive || m.State == membership.Suspect
+		if wasRunning || last.nearbyLeaves().Together(m) { // it may have stayed, however new it was
+			stable = append(stable, membership.StableHash(m.Name))
+		}
+	}
+	last.stable.Store(&stable)
+	j.cfg.AdvertiseReadmission(membership.MissesStayers)
+	j.detector.Go(func(ctx context.Context) {
+		for pause := j.cfg.GossipInterval; j.cfg.AwaitsReadmission() && wait.For(ctx, pause); {
+			if !last.leavesFinal.Load() && j.mostReturned(last) && j.cfg.ViewIsCurrent() {
+				last.leavesFinal.Store(true)
+			}
+			j.correctRecords(last)
+			earned := j.earnedReadmission(last, unaware)
+			if earned == membership.MissesStayers || j.cfg.ViewIsCurrent() {
+				j.cfg.AdvertiseReadmission(earned)
+			}
+			if time.Since(j.detector.Started()) > aloneProbes*j.cfg.ProbeInterval {
+				pause = j.cfg.ProbeInterval
+			}
+		}
+		if !j.cfg.AwaitsReadmission() {
+			last.leavesFinal.Store(true)
+			j.correctRecords(last)
+		}
+	})
+}
+
+func (j *Joiner) mostReturned(last *lastRun) (most bool) {
+	view := j.detector.View()
+	j.detector.Read(func(c *membership.Core) {
+		most = last.nearbyLeaves().MostReturned(last.members, view, c.AwaitsReadmission)
+	})
+	return most
+}
+
+// correctRecords overrides restored records of the members that stopped together with this node: a failure once their
+// leaves are final, and until then an older leave. Members without a record still get the usual time to return,
+// unless this node keeps waiting: another one may have exited too early to hear of their leaves.
+func (j *Joiner) correctRecords(last *lastRun) {
+	overdue := j.cfg.AwaitsReadmission() && time.Since(j.detector.Started()) > aloneProbes*j.cfg.ProbeInterval/2
+	early := overdue && last.leavesFinal.Load() && !last.restored.Load()
+	corrections := slices.DeleteFunc(j.lacking(last), func(r membership.Record) bool {
+		_, listed := j.detector.View().Member(r.Name)
+		return !listed && !early || !last.nearbyLeaves().Together(membership.Member{Name: r.Name})
+	})
+	if j.Restore(corrections) {
+		j.ShareRecords()
+	}
+}
+
+func (j *Joiner) earnedReadmission(last *lastRun, unaware []string) (earned membership.Readmission) {
+	absent := j.awaited(last, j.Absent())
+	j.inherit(last)
+	j.detector.Sequence(func(c *membership.Core) { earned = c.Readmission(absent, unaware) })
+	return earned
+}

@@ -1,0 +1,115 @@
+package joining
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+
+	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/swim"
+	"heartbeat/membership"
+)
+
+// Bounds of the wait between two attempts of Rejoin.
+const (
+	minJoinWait     = 500 * time.Millisecond
+	maxJoinWait     = 30 * time.Second
+	maxConflictWait = 2 * time.Second
+	maxShunWait     = 5 * time.Minute
+)
+
+// maxSavedTried bounds the saved addresses that an attempt tries.
+const maxSavedTried = 32
+
+// Rejoin is gossip.Node.Rejoin.
+func (j *Joiner) Rejoin(ctx context.Context, seeds []string, members []membership.Member,
+	report func(attempt int, wait time.Duration, err error),
+) (JoinResult, error) {
+	if last := j.expected.Load(); last != nil && len(seeds) > 0 {
+		last.seeds.Store(new(slices.Clone(seeds)))
+	}
+	s := search{lookups: j.newLookups(), seeds: seeds, saved: make(map[string]membership.State)}
+	var sought []uint32
+	for _, m := range members {
+		s.saved[m.Name], sought = m.State, append(sought, membership.StableHash(m.Name))
+		if len(s.addrs) < maxSavedTried && m.Addr.IsValid() {
+			s.addrs = append(s.addrs, m.Addr)
+		}
+	}
+	if sought != nil {
+		j.sought.Store(&sought)
+	}
+	defer s.lookups.Close()
+	if report != nil {
+		j.step(attempted, nil)
+	}
+	began, answered := time.Now(), make(map[netip.AddrPort]bool)
+	for attempt := 1; ; attempt++ {
+		current := s.lookups.Begin(ctx)
+		result, err := j.join(ctx, current, s)
+		if endsJoining(ctx, err) {
+			return result, err
+		}
+		wait := joinWait(attempt, err)
+		pause := wait/2 + rand.N(wait/2)
+		awaitsLookup := s.lookups.Incomplete() && time.Since(began) < j.cfg.StreamTimeout
+		if report != nil && (!awaitsLookup || refusedByCluster(err)) {
+			j.step(attempted, err)
+			report(attempt, pause, err)
+		}
+		j.awaitSeed(current, pause, result.Failed, answered)
+		if ctx.Err() != nil {
+			return result, fmt.Errorf("gave up joining after %d attempts: %w; the last error was: %w", attempt, context.Cause(ctx), err)
+		}
+		if j.detector.Context().Err() != nil {
+			return result, swim.ErrClosed
+		}
+	}
+}
+
+// maxSeedPings bounds the pings per probe interval between two attempts to join.
+const maxSeedPings = 4
+
+// awaitSeed waits for the pause, or until an agent answers at one of the failed addresses. An address that is in
+// answered has ended a pause before, so its joins fail for a reason that pings do not show.
+func (j *Joiner) awaitSeed(ctx context.Context, pause time.Duration, failed []*SeedError, answered map[netip.AddrPort]bool) {
+	ctx, cancel := context.WithTimeout(ctx, pause)
+	defer cancel()
+	defer context.AfterFunc(j.detector.Context(), cancel)()
+	var silent []netip.AddrPort
+	for _, f := range failed {
+		addr, err := netip.ParseAddrPort(f.Addr)
+		if err == nil && !answered[addr] && swim.Unanswered(f.Err) {
+			silent = append(silent, addr)
+		}
+	}
+	for wait.For(ctx, j.cfg.ProbeInterval) {
+		for _, addr := range j.detector.AgentsAt(ctx, random.Some(silent, maxSeedPings)) {
+			answered[addr] = true
+			cancel()
+		}
+	}
+}
+
+// joinWait is the longest wait after that attempt, which failed with err.
+func joinWait(attempt int, err error) time.Duration {
+	limit := maxJoinWait
+	switch {
+	case errors.Is(err, ErrNameConflict):
+		limit = maxConflictWait
+	case onlyOtherPrograms(err):
+		limit = maxShunWait
+	}
+	return min(minJoinWait<<min(attempt-1, 16), limit)
+}
+
+// onlyOtherPrograms says whether another program has answered at each of the seeds.
+func onlyOtherPrograms(err error) bool {
+	all, ok := err.(interface{ Unwrap() []error }) // as Join returns it
+	return ok && !slices.ContainsFunc(all.Unwrap(), func(e error) bool { return !swim.AnotherProgram(e) })
+}
