@@ -90,11 +90,13 @@ func (c *Config) Get(key string) (string, error) {
 }
 
 func lookupSetting(key string) (*Setting, error) {
-	keys := make([]string, len(settings))
 	for i := range settings {
 		if strings.EqualFold(settings[i].Key, key) {
 			return &settings[i], nil
 		}
+	}
+	keys := make([]string, len(settings))
+	for i := range settings {
 		keys[i] = settings[i].Key
 	}
 	return nil, fmt.Errorf("setting %q is not known%s", key, Nearest(key, keys))

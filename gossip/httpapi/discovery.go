@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,7 +138,7 @@ func target(host string, port int, node, state string, tags map[string]string) T
 	const prefix = "__meta_heartbeat_tag_"
 	labels := map[string]string{"__meta_heartbeat_node": node, "__meta_heartbeat_state": state}
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
-		name := notLabel.ReplaceAllString(key, "_")
+		name := notLabel().ReplaceAllString(key, "_")
 		if _, taken := labels[prefix+name]; !taken || name == key {
 			labels[prefix+name] = tags[key]
 		}
@@ -151,4 +150,4 @@ func target(host string, port int, node, state string, tags map[string]string) T
 }
 
 // notLabel matches what the names of Prometheus's labels cannot have.
-var notLabel = regexp.MustCompile(`[^a-zA-Z0-9_]`)
+var notLabel = usertext.Pattern(`[^a-zA-Z0-9_]`)

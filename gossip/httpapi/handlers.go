@@ -8,13 +8,13 @@ import (
 	"io/fs"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/usertext"
 	"heartbeat/membership"
 )
 
@@ -351,7 +351,7 @@ func changeKeyring(ring *gossip.Keyring, req *KeyRequest) error {
 // validKeyID keeps anything but a fingerprint out of answers and logs: an
 // operator may have sent the key itself by mistake.
 func validKeyID(req *KeyRequest) bool {
-	return req.Key == "" && keyIDForm.MatchString(req.ID)
+	return req.Key == "" && keyIDForm().MatchString(req.ID)
 }
 
-var keyIDForm = regexp.MustCompile(`^[0-9a-f]{16}$`)
+var keyIDForm = usertext.Pattern(`^[0-9a-f]{16}$`)

@@ -6,19 +6,25 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 )
 
+// Pattern is regexp.MustCompile at the first use. A package's initializer would add to the start of every command.
+func Pattern(expr string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expr) })
+}
+
 const decimal = `(?:[0-9]+\.?[0-9]*|\.[0-9]+)`
 
 var (
-	durations = regexp.MustCompile(`^([+-]?)((?:` + decimal + `\s*\pL+\s*)+)$`)
-	oneOfThem = regexp.MustCompile(`(` + decimal + `)\s*(\pL+)`)
-	unitless  = regexp.MustCompile(`^[+-]?` + decimal + `$`)
-	grouped   = regexp.MustCompile(`^[+-]?[0-9]+(_[0-9]+)+$`)
-	thousands = regexp.MustCompile(`^[+-]?[0-9]{1,3}([.,][0-9]{3})+$`)
-	floating  = regexp.MustCompile(`^[+-]?` + decimal + `([eE][+-]?[0-9]+)?$`)
+	durations = Pattern(`^([+-]?)((?:` + decimal + `\s*\pL+\s*)+)$`)
+	oneOfThem = Pattern(`(` + decimal + `)\s*(\pL+)`)
+	unitless  = Pattern(`^[+-]?` + decimal + `$`)
+	grouped   = Pattern(`^[+-]?[0-9]+(_[0-9]+)+$`)
+	thousands = Pattern(`^[+-]?[0-9]{1,3}([.,][0-9]{3})+$`)
+	floating  = Pattern(`^[+-]?` + decimal + `([eE][+-]?[0-9]+)?$`)
 )
 
 // units are the names of units of time.
@@ -40,16 +46,16 @@ func Duration(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
 	}
-	if unitless.MatchString(text) {
+	if unitless().MatchString(text) {
 		return 0, fmt.Errorf("%q has no unit: write %ss for seconds or %sms for milliseconds", text, text, text)
 	}
 	wrong := fmt.Errorf("%q is not a duration such as 500ms, 2s or 1m30s", text)
-	whole := durations.FindStringSubmatch(text)
+	whole := durations().FindStringSubmatch(text)
 	if whole == nil {
 		return 0, wrong
 	}
 	var sum float64
-	for _, part := range oneOfThem.FindAllStringSubmatch(whole[2], -1) {
+	for _, part := range oneOfThem().FindAllStringSubmatch(whole[2], -1) {
 		if part[2] == "M" {
 			return 0, fmt.Errorf("%q could be minutes or months: write %sm for minutes", text, part[1])
 		}
@@ -77,16 +83,16 @@ func Duration(text string) (time.Duration, error) {
 func Int(text string) (int, error) {
 	text = strings.TrimSpace(text)
 	digits := text
-	if grouped.MatchString(text) {
+	if strings.Contains(text, "_") && grouped().MatchString(text) {
 		digits = strings.ReplaceAll(text, "_", "")
 	}
 	if n, err := strconv.Atoi(digits); err == nil {
 		return n, nil
 	}
-	if thousands.MatchString(text) {
+	if thousands().MatchString(text) {
 		return 0, fmt.Errorf("%q is not a whole number: write %s without a thousands separator", text, strings.NewReplacer(".", "", ",", "").Replace(text))
 	}
-	if floating.MatchString(text) {
+	if floating().MatchString(text) {
 		// Up to here each whole number has a float64 of its own.
 		if f, err := strconv.ParseFloat(text, 64); err == nil && f == math.Trunc(f) && math.Abs(f) <= 1<<53 {
 			if n := int64(f); int64(int(n)) == n {
@@ -105,13 +111,13 @@ func Int(text string) (int, error) {
 func Float(text string) (float64, error) {
 	text = strings.TrimSpace(text)
 	digits := text
-	if grouped.MatchString(text) {
+	if strings.Contains(text, "_") && grouped().MatchString(text) {
 		digits = strings.ReplaceAll(text, "_", "")
 	}
-	if f, err := strconv.ParseFloat(digits, 64); err == nil && floating.MatchString(digits) {
+	if f, err := strconv.ParseFloat(digits, 64); err == nil && floating().MatchString(digits) {
 		return f, nil
 	}
-	if point := strings.Replace(text, ",", ".", 1); floating.MatchString(point) {
+	if point := strings.Replace(text, ",", ".", 1); floating().MatchString(point) {
 		return 0, fmt.Errorf("%q is not a number: write %s, with a decimal point", text, point)
 	}
 	return 0, fmt.Errorf("%q is not a number", text)

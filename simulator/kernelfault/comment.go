@@ -77,7 +77,7 @@ func parseComment(s string) (Fault, error) {
 			return Fault{}, fmt.Errorf("comment %q: %q: %w", s, word, err)
 		}
 	}
-	if !idPattern.MatchString(f.ID) {
+	if !idPattern().MatchString(f.ID) {
 		return Fault{}, fmt.Errorf("comment %q: no fault ID", s)
 	}
 	return f, nil

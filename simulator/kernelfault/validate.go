@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/netip"
 	"regexp"
+	"sync"
 	"time"
 )
 
@@ -22,14 +23,14 @@ const (
 	MaxDelay = time.Minute
 )
 
-var idPattern = regexp.MustCompile(`^[a-z0-9-]{1,32}$`)
+var idPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-z0-9-]{1,32}$`) })
 
 // Validate says all that is wrong with a fault. What an effect needs of the
 // kernel is not its business.
 func (f Fault) Validate() error {
 	var errs []error
 	report := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if !idPattern.MatchString(f.ID) {
+	if !idPattern().MatchString(f.ID) {
 		report("the ID %q is not 1 to 32 lowercase letters, digits and dashes", f.ID)
 	}
 	switch f.Only {

@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
+
+	"heartbeat/gossip/usertext"
 )
 
 // process is one agent's process.
@@ -135,11 +136,11 @@ func (t *tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.fatal == "" {
-		t.fatal = string(panics.Find(p))
+		t.fatal = string(panics().Find(p))
 	}
 	line := bytes.LastIndexByte(t.buf, '\n') + 1 // the runtime writes a line in pieces
 	t.buf = append(t.buf, p...)
-	if at := crash.FindIndex(t.buf[line:]); at != nil && !t.crashed {
+	if at := crash().FindIndex(t.buf[line:]); at != nil && !t.crashed {
 		t.buf, t.crashed = t.buf[line+at[0]:], true
 	}
 	if t.crashed {
@@ -152,11 +153,11 @@ func (t *tail) Write(p []byte) (int, error) {
 
 // crash begins what a Go program writes when it dies of its own fault; what
 // follows is long.
-var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |runtime: |SIG[A-Z]+: )`)
+var crash = usertext.Pattern(`(?m)^(panic: |fatal error: |runtime: |SIG[A-Z]+: )`)
 
 // panics finds the line of a panic: that of a Go program that dies of it, and
 // that in which a log tells of one. A log's lines are written one at a time.
-var panics = regexp.MustCompile(`(?m)^(fatal error: |.*panic: |.*panic=|.*"panic":).{0,300}`)
+var panics = usertext.Pattern(`(?m)^(fatal error: |.*panic: |.*panic=|.*"panic":).{0,300}`)
 
 // panic is the line in which a panic was told of, or empty.
 func (t *tail) panic() string {

@@ -3,23 +3,23 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"heartbeat/gossip/usertext"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
 )
 
-var seedsFlag = regexp.MustCompile(` --seeds ('[^']*'|\S+)`)
+var seedsFlag = usertext.Pattern(` --seeds ('[^']*'|\S+)`)
 
 // repeatCommand returns the command that runs only that seed, or "" if the result has no command.
 func repeatCommand(r *result.Result, seed uint64) string {
 	if r.Command == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s --seeds %d", seedsFlag.ReplaceAllString(r.Command, ""), seed)
+	return fmt.Sprintf("%s --seeds %d", seedsFlag().ReplaceAllString(r.Command, ""), seed)
 }
 
 // repeatFailing returns the command that repeats the first failing seed of any arm, or "".
@@ -43,7 +43,7 @@ func advice(r *result.Result, c oracle.Outcome) []step {
 			a.Helps, a.Test.After, a.Test.Runs, a.Test.Before, costText(a))
 		return []step{{Text: text}}
 	case a.Compare != "" && r.Command != "":
-		command := strings.Replace(seedsFlag.ReplaceAllString(r.Command, ""), " simulate run ", " simulate compare ", 1)
+		command := strings.Replace(seedsFlag().ReplaceAllString(r.Command, ""), " simulate run ", " simulate compare ", 1)
 		command = strings.Replace(command, " --engine virtual", "", 1)
 		seeds := "1-300" // the failure is rare
 		if slices.Contains(a.Untried, a.Compare) {

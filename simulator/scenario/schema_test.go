@@ -225,7 +225,7 @@ func TestSchemaIsGeneratedFromTheTypes(t *testing.T) {
 	s["title"] = "heartbeat scenario"
 	s["$defs"] = w.defs
 	s["properties"].(object)["version"] = object{"const": 1, "description": w.docs["Scenario.Version"]}
-	s["properties"].(object)["name"] = object{"type": "string", "pattern": validName.String(), "description": w.docs["Scenario.Name"]}
+	s["properties"].(object)["name"] = object{"type": "string", "pattern": validName().String(), "description": w.docs["Scenario.Name"]}
 	var want bytes.Buffer
 	encoder := json.NewEncoder(&want)
 	encoder.SetEscapeHTML(false)

@@ -3,13 +3,14 @@ package scenario
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"heartbeat/gossip/usertext"
 )
 
-var validName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`)
+var validName = usertext.Pattern(`^[a-z0-9][a-z0-9-]{0,63}$`)
 
 // Validate reports, as [Errors], everything that makes the scenario impossible to run. [Parse] has called it
 // already; it is wanted again after [Scenario.Set].
@@ -24,7 +25,7 @@ func (s *Scenario) validate(p *problems) {
 	if s.Version != 1 {
 		v.report("version", "is %d: this release supports only version 1", s.Version)
 	}
-	if !validName.MatchString(s.Name) {
+	if !validName().MatchString(s.Name) {
 		v.report("name", "%q is not a valid name: use at most 64 lowercase letters, digits and dashes", s.Name)
 	}
 	v.cluster()

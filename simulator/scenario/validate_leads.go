@@ -35,7 +35,7 @@ func (v *validator) leads() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.Candidates)) {
 		at := join(path+".candidates", name)
-		if !validName.MatchString(name) {
+		if !validName().MatchString(name) {
 			v.report(at, "%q is not a valid name: use at most 64 lowercase letters, digits and dashes", name)
 		}
 		v.named(at, l.Candidates[name])

@@ -15,7 +15,7 @@ func (v *validator) services() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		path := join("cluster.services", name)
-		if !validName.MatchString(name) {
+		if !validName().MatchString(name) {
 			v.report(path, "%q is not a valid name: use at most 64 lowercase letters, digits and dashes", name)
 		}
 		v.named(path, services[name])

@@ -3,10 +3,11 @@ package scenario
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"heartbeat/gossip/usertext"
 )
 
 // Zone is a named group of nodes, such as a rack or an availability zone. Its latency, jitter and loss are added to
@@ -28,12 +29,12 @@ type Zone struct {
 
 const zoneNamePattern = `[a-z][a-z0-9-]{0,63}`
 
-var validZoneName = regexp.MustCompile("^" + zoneNamePattern + "$")
+var validZoneName = usertext.Pattern("^" + zoneNamePattern + "$")
 
 // isZoneName excludes the words that select nodes in another way.
 func isZoneName(name string) bool {
 	_, isNode := nodeNumber(name)
-	return validZoneName.MatchString(name) && !isNode && !slices.Contains(pickWords, name)
+	return validZoneName().MatchString(name) && !isNode && !slices.Contains(pickWords, name)
 }
 
 // orZone returns parse for targets, extended by the names of the scenario's zones.

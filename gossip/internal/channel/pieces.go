@@ -55,9 +55,7 @@ type piece struct {
 	Data  []byte `codec:"d"`
 }
 
-var crcTable = crc64.MakeTable(crc64.ECMA)
-
-func idOf(message []byte) uint64 { return crc64.Checksum(message, crcTable) }
+func idOf(message []byte) uint64 { return crc64.Checksum(message, crc64.MakeTable(crc64.ECMA)) }
 
 // MaxSmall is the size up to which a message is assumed to pass any path. A piece's letter is that small.
 func (c *Channel) MaxSmall() int { return c.pieceSize() + pieceFraming + len(c.cfg.Name) }

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"heartbeat/gossip/internal/base/task"
 	"heartbeat/gossip/internal/component"
+	"heartbeat/gossip/usertext"
 	"heartbeat/gossip/usertext/words"
 )
 
@@ -109,7 +109,7 @@ func Describe(p component.Problem, self string) Finding {
 // WithoutRaftLeader withdraws a reported command that reconfigures the voters, which only a Raft leader can do. The
 // problem type's own command takes its place.
 func (f Finding) WithoutRaftLeader(self string) Finding {
-	if plainCommand.MatchString(f.Args["command"]) {
+	if plainCommand().MatchString(f.Args["command"]) {
 		f.Args = maps.Clone(f.Args)
 		delete(f.Args, "command")
 		f.describe(self)
@@ -155,7 +155,7 @@ func (f *Finding) describe(self string) {
 	}
 	f.Message, f.RunOn = strings.TrimSuffix(os.Expand(e.Message, value), ": "), os.Expand(e.RunOn, value)
 	f.Command = os.Expand(e.Command, func(name string) string { return shellWord(value(name)) })
-	if plainCommand.MatchString(f.Args["command"]) {
+	if plainCommand().MatchString(f.Args["command"]) {
 		f.Command = f.Args["command"]
 	}
 	switch {
@@ -175,9 +175,9 @@ func someOf(names []string) string {
 }
 
 var (
-	plainWord = regexp.MustCompile(`^[\w.:@%+/-]+$`)
+	plainWord = usertext.Pattern(`^[\w.:@%+/-]+$`)
 	// plainCommand is all that another node may suggest. Other commands can run programs.
-	plainCommand = regexp.MustCompile(`^heartbeat lead voters( \w[\w.-]*)+$`)
+	plainCommand = usertext.Pattern(`^heartbeat lead voters( \w[\w.-]*)+$`)
 )
 
 // shellWord keeps a name that another node chose from becoming shell syntax or a flag when the command is pasted.
@@ -186,7 +186,7 @@ func shellWord(word string) string {
 	if strings.HasPrefix(word, "-") {
 		prefix = "-- "
 	}
-	if !plainWord.MatchString(word) {
+	if !plainWord().MatchString(word) {
 		word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
 	return prefix + word

@@ -3,7 +3,6 @@ package setting
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -32,7 +31,7 @@ func (t *Tags) Set(text string) error {
 }
 
 // plainPair is a tag that cannot be the rest of the value before it.
-var plainPair = regexp.MustCompile(`^[\w.-]+=[\w.-]*$`)
+var plainPair = usertext.Pattern(`^[\w.-]+=[\w.-]*$`)
 
 // splitPairs splits at commas, and at semicolons and spaces where only plain pairs
 // stand between them: role=web;rack=1 are two tags, and url=jdbc:x://h;user=a is one.
@@ -43,7 +42,7 @@ func splitPairs(text string) []string {
 		if len(words) == 0 {
 			continue
 		}
-		if _, err := ParseTags(words); err != nil || slices.ContainsFunc(words, func(word string) bool { return !plainPair.MatchString(word) }) {
+		if _, err := ParseTags(words); err != nil || slices.ContainsFunc(words, func(word string) bool { return !plainPair().MatchString(word) }) {
 			words = []string{strings.TrimSpace(part)}
 		}
 		pairs = append(pairs, words...)

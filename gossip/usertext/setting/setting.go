@@ -157,8 +157,9 @@ func (s Of[C]) Reset(c *C, profile string) {
 // Help returns the first sentence of Text without its period, and with a lowercase first letter unless it begins with
 // an acronym.
 func (s Of[C]) Help() string {
-	first, _, _ := strings.Cut(strings.Join(strings.Fields(s.Text), " "), ". ")
-	letters := []rune(strings.TrimSuffix(first, "."))
+	first, _, _ := strings.Cut(s.Text, ". ")
+	first, _, _ = strings.Cut(first, ".\n")
+	letters := []rune(strings.TrimSuffix(strings.Join(strings.Fields(first), " "), "."))
 	if len(letters) > 1 && !unicode.IsUpper(letters[1]) {
 		letters[0] = unicode.ToLower(letters[0])
 	}

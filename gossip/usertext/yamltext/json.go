@@ -3,13 +3,14 @@ package yamltext
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"heartbeat/gossip/usertext"
 )
 
 var (
-	jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
-	jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\.`)
+	jsonString = usertext.Pattern(`"(?:[^"\\]|\\.)*"`)
+	jsonEscape = usertext.Pattern(`(?i)\\ud[89ab]..\\ud[c-f]..|\\.`)
 )
 
 // fromJSON rewrites the escapes of a JSON file that the YAML library rejects: surrogate pairs, which Python writes for
@@ -18,8 +19,8 @@ func fromJSON(text []byte) []byte {
 	if !json.Valid(text) {
 		return text
 	}
-	return jsonString.ReplaceAllFunc(text, func(quoted []byte) []byte {
-		out := jsonEscape.ReplaceAllFunc(quoted, func(escape []byte) []byte {
+	return jsonString().ReplaceAllFunc(text, func(quoted []byte) []byte {
+		out := jsonEscape().ReplaceAllFunc(quoted, func(escape []byte) []byte {
 			var char string
 			if len(escape) > 2 && json.Unmarshal(fmt.Appendf(nil, `"%s"`, escape), &char) == nil {
 				return fmt.Appendf(nil, `\U%08X`, []rune(char)[0])

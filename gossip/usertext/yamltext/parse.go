@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -32,7 +31,7 @@ func (e *Error) Error() string {
 
 // version is a line that tells the version of YAML, which the library refuses
 // unless it is 1.1.
-var version = regexp.MustCompile(`\A((?:[ \t]*(?:#.*)?\n)*)%(YAML[ \t]+1\.[0-9]+)`)
+var version = usertext.Pattern(`\A((?:[ \t]*(?:#.*)?\n)*)%(YAML[ \t]+1\.[0-9]+)`)
 
 // Parse parses the single document in data. It returns nil if there are only comments or white space. The tree has only
 // mappings, sequences and scalars: each alias is replaced by its value, at the alias's position. Errors have the type
@@ -48,7 +47,7 @@ func Parse(data []byte) (root *yaml.Node, err error) {
 			root, err = nil, &Error{Message: fmt.Sprintf("it is not valid YAML: the parser failed: %v", r)}
 		}
 	}()
-	loader, err := yaml.NewLoader(bytes.NewReader(version.ReplaceAll(fromJSON(text), []byte("$1#$2"))))
+	loader, err := yaml.NewLoader(bytes.NewReader(version().ReplaceAll(fromJSON(text), []byte("$1#$2"))))
 	if err != nil {
 		return nil, &Error{Message: err.Error()}
 	}

@@ -2,10 +2,11 @@ package yamltext
 
 import (
 	"errors"
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"heartbeat/gossip/usertext"
 )
 
 // syntaxError says in its own words what people get wrong most, and else what the
@@ -57,7 +58,7 @@ func hint(line string) string {
 	case value != "" && strings.Contains("@`%", value[:1]):
 		return "a value that begins with " + value[:1] + " must be quoted"
 	}
-	if found := unquoted.FindStringSubmatch(quoted.ReplaceAllString(line, "x")); found != nil {
+	if found := unquoted().FindStringSubmatch(quoted().ReplaceAllString(line, "x")); found != nil {
 		return "a value that begins with " + found[1][:1] + ` must be quoted, as in "*/5 * * * *" or "@daily"`
 	}
 	return ""
@@ -65,9 +66,9 @@ func hint(line string) string {
 
 // unquoted finds a value such as a cron expression, whose first character has a meaning in YAML. An alias has a name
 // after its *.
-var unquoted = regexp.MustCompile(`(?:^\s*|:\s+|-\s+|[\[{]\s*|,\s+)(@|\*(?:[^\w]|$))`)
+var unquoted = usertext.Pattern(`(?:^\s*|:\s+|-\s+|[\[{]\s*|,\s+)(@|\*(?:[^\w]|$))`)
 
-var quoted = regexp.MustCompile(`"[^"]*"|'[^']*'|(?:^|\s)#.*`)
+var quoted = usertext.Pattern(`"[^"]*"|'[^']*'|(?:^|\s)#.*`)
 
 // OddSpace returns an error message if the line has a character that looks like a space but is not one in YAML, and
 // otherwise "".

@@ -3,11 +3,11 @@ package search
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"heartbeat/gossip/usertext"
 	"heartbeat/simulator"
 )
 
@@ -58,13 +58,13 @@ func shrink(text string, fails func(string) bool) string {
 }
 
 var (
-	clusterSize = regexp.MustCompile(`cluster: \{nodes: (\d+)`)
-	nodeList    = regexp.MustCompile(`\[n\d+(, n\d+)*\]|\bn\d+(\.\.n\d+)?`)
-	number      = regexp.MustCompile(`\d+`)
+	clusterSize = usertext.Pattern(`cluster: \{nodes: (\d+)`)
+	nodeList    = usertext.Pattern(`\[n\d+(, n\d+)*\]|\bn\d+(\.\.n\d+)?`)
+	number      = usertext.Pattern(`\d+`)
 )
 
 func size(text string) int {
-	n, _ := strconv.Atoi(clusterSize.FindStringSubmatch(text)[1])
+	n, _ := strconv.Atoi(clusterSize().FindStringSubmatch(text)[1])
 	return n
 }
 
@@ -72,8 +72,8 @@ func size(text string) int {
 // take their names.
 func withoutNodes(text string, first, last int) string {
 	count := last - first + 1
-	text = clusterSize.ReplaceAllString(text, fmt.Sprint("cluster: {nodes: ", size(text)-count))
-	text = nodeList.ReplaceAllStringFunc(text, func(names string) string {
+	text = clusterSize().ReplaceAllString(text, fmt.Sprint("cluster: {nodes: ", size(text)-count))
+	text = nodeList().ReplaceAllStringFunc(text, func(names string) string {
 		var kept []int
 		for _, n := range numbers(names) {
 			if n < first {
@@ -90,7 +90,7 @@ func withoutNodes(text string, first, last int) string {
 
 // numbers returns the numbers of the nodes in a name, list or range.
 func numbers(names string) (all []int) {
-	for _, digits := range number.FindAllString(names, -1) {
+	for _, digits := range number().FindAllString(names, -1) {
 		n, _ := strconv.Atoi(digits)
 		for strings.Contains(names, "..") && len(all) > 0 && all[len(all)-1] < n-1 {
 			all = append(all, all[len(all)-1]+1)

@@ -80,21 +80,18 @@ var shorthands = []shorthand{
 // settingFlags are the flags of all verbs that put an agent's settings
 // together.
 func settingFlags() []cli.Flag {
-	help := map[string]string{}
-	for _, s := range config.Table() {
-		help[s.Key] = s.Help() + " (" + s.Key + ")"
-		if s.Kind == "choice" {
-			help[s.Key] += ": " + s.Bounds
-		}
-	}
 	flags := []cli.Flag{
 		&cli.StringFlag{Name: "config", Aliases: []string{"c"}, EnvVars: []string{"HEARTBEAT_CONFIG"}, Usage: "configuration `FILE` (YAML)"},
 		&cli.StringSliceFlag{Name: "join", Aliases: []string{"j"}, Usage: "`SEED` to join through (repeatable; cluster.seeds)"},
 		&cli.StringSliceFlag{Name: "tag", Usage: "`KEY=VALUE` that all members see (repeatable; node.tags)"},
 	}
 	for _, s := range shorthands {
-		flags = append(flags, &cli.StringFlag{Name: s.flag, Aliases: s.aliases,
-			Usage: "`" + s.placeholder + "`: " + help[s.key]})
+		setting, _ := config.Lookup(s.key)
+		usage := "`" + s.placeholder + "`: " + setting.Help() + " (" + s.key + ")"
+		if setting.Kind == "choice" {
+			usage += ": " + setting.Bounds
+		}
+		flags = append(flags, &cli.StringFlag{Name: s.flag, Aliases: s.aliases, Usage: usage})
 	}
 	return append(flags, &cli.StringSliceFlag{Name: "set", Usage: "any other setting as `KEY=VALUE`, over file and environment (repeatable)"})
 }

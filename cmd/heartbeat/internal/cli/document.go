@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
+	"heartbeat/gossip/usertext"
 )
 
 // The formats of answers.
@@ -62,13 +62,13 @@ func toYAML(data []byte) (string, error) {
 	text, err := yaml.Dump(node, yaml.WithV4Defaults(), yaml.WithLineWidth(-1), yaml.WithQuotePreference(yaml.QuoteDouble))
 	// The library escapes control characters but not format characters. yamlNode has put both in double quotes.
 	escape := func(char string) string { return strings.Trim(strconv.QuoteToASCII(char), `"`) }
-	return formatChar.ReplaceAllStringFunc(strings.TrimSuffix(string(text), "\n"), escape), err
+	return formatChar().ReplaceAllStringFunc(strings.TrimSuffix(string(text), "\n"), escape), err
 }
 
 var (
-	formatChar = regexp.MustCompile(`\p{Cf}`)
+	formatChar = usertext.Pattern(`\p{Cf}`)
 	// needsQuotes matches text that is unsafe on a terminal, and text that YAML 1.1 reads as another type.
-	needsQuotes = regexp.MustCompile(`[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|^(?i:y|n|yes|no|on|off|<<|=|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?)$`)
+	needsQuotes = usertext.Pattern(`[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|^(?i:y|n|yes|no|on|off|<<|=|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?)$`)
 )
 
 // yamlNode reads the next JSON value.
@@ -79,7 +79,7 @@ func yamlNode(dec *json.Decoder) (*yaml.Node, error) {
 	case nil:
 		node.Value = "null"
 	case string:
-		if node.Tag = "!!str"; needsQuotes.MatchString(v) {
+		if node.Tag = "!!str"; needsQuotes().MatchString(v) {
 			node.Style = yaml.DoubleQuotedStyle
 		}
 	case json.Delim:

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -93,13 +92,13 @@ func readSince(text string) (since string, isTime bool, err error) {
 			return t.UTC().Format(time.RFC3339Nano), true, nil
 		}
 	}
-	if text != "" && !eventIDPattern.MatchString(text) {
+	if text != "" && !eventIDPattern().MatchString(text) {
 		return "", false, usagef("--since %q is not a duration (12h), a time (\"2026-03-01 22:00\") or an event ID", text)
 	}
 	return text, false, nil
 }
 
-var eventIDPattern = regexp.MustCompile(`^\w+-\d+(\.\d+)?$`)
+var eventIDPattern = usertext.Pattern(`^\w+-\d+(\.\d+)?$`)
 
 // teller prints events, or runs the program that the command line names.
 func (a *app) teller(c *cli.Context, failed *int) (func(context.Context, httpapi.Event) error, error) {

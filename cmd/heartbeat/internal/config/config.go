@@ -131,7 +131,7 @@ func Defaults(profile string) (*Settings, error) {
 
 // Get returns the value of a setting as text in which a flag would give it.
 func (s *Settings) Get(key string) (string, error) {
-	d, ok := lookup(key)
+	d, ok := Lookup(key)
 	if !ok {
 		return "", unknownKey(key)
 	}
@@ -210,7 +210,7 @@ func split(err error) []error {
 func keyOf(err error) string {
 	head, _, _ := strings.Cut(err.Error(), ":")
 	head, _, _ = strings.Cut(head, ",")
-	if _, ok := lookup(head); ok {
+	if _, ok := Lookup(head); ok {
 		return head
 	}
 	return ""

@@ -385,7 +385,7 @@ func TestSampleNamesTheBounds(t *testing.T) {
 	}
 	lines := strings.Split(text, "\n")
 	for _, a := range given {
-		d, _ := lookup(a.key)
+		d, _ := Lookup(a.key)
 		if !regexp.MustCompile(`\d`).MatchString(d.Bounds) {
 			continue
 		}

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -69,11 +68,11 @@ type links map[string]bool
 var (
 	// serviceVariable matches what Kubernetes and Docker put into the environment
 	// of every container for such a service.
-	serviceVariable = regexp.MustCompile(`^(HEARTBEAT(?:_[A-Z0-9_]+)?)_(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT_\d+_(TCP|UDP|SCTP)(_[A-Z_]+)?)$`)
+	serviceVariable = usertext.Pattern(`^(HEARTBEAT(?:_[A-Z0-9_]+)?)_(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT_\d+_(TCP|UDP|SCTP)(_[A-Z_]+)?)$`)
 	// linkAddress and linkName match the values of the variables PORT and NAME that
 	// Docker makes for a link: tcp://172.17.0.2:7946 and /web/heartbeat.
-	linkAddress = regexp.MustCompile(`^(tcp|udp|sctp)://`)
-	linkName    = regexp.MustCompile(`^/[^/]+/([^/]+)$`)
+	linkAddress = usertext.Pattern(`^(tcp|udp|sctp)://`)
+	linkName    = usertext.Pattern(`^/[^/]+/([^/]+)$`)
 )
 
 // linkedServices finds the services by the variables that tell them.
@@ -81,7 +80,7 @@ func linkedServices(env []string) links {
 	found := links{"HEARTBEAT": true}
 	for _, pair := range env {
 		name, value, _ := strings.Cut(pair, "=")
-		if service, ok := strings.CutSuffix(name, "_PORT"); ok && linkAddress.MatchString(value) {
+		if service, ok := strings.CutSuffix(name, "_PORT"); ok && linkAddress().MatchString(value) {
 			found[service] = true
 		}
 		if service, ok := strings.CutSuffix(name, "_NAME"); ok && isLinkName(service, value) {
@@ -94,18 +93,18 @@ func linkedServices(env []string) links {
 // isLinkName tells whether a value is what Docker calls a link whose variables
 // begin with service.
 func isLinkName(service, value string) bool {
-	alias := linkName.FindStringSubmatch(value)
+	alias := linkName().FindStringSubmatch(value)
 	return alias != nil && strings.EqualFold(strings.ReplaceAll(alias[1], "-", "_"), service)
 }
 
 // made tells whether a variable was made for a service and is nobody's setting.
 func (l links) made(name, value string) bool {
-	if serviceVariable.MatchString(name) {
+	if serviceVariable().MatchString(name) {
 		return true
 	}
 	for service := range l {
 		rest, ok := strings.CutPrefix(name, service+"_")
-		if ok && (rest == "PORT" && linkAddress.MatchString(value) || rest == "NAME" && linkName.MatchString(value) || strings.HasPrefix(rest, "ENV_")) {
+		if ok && (rest == "PORT" && linkAddress().MatchString(value) || rest == "NAME" && linkName().MatchString(value) || strings.HasPrefix(rest, "ENV_")) {
 			return true
 		}
 	}

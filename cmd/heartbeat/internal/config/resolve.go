@@ -61,7 +61,7 @@ func Resolve(src Sources) (*Settings, error) {
 	given, problems = append(given, fromEnv...), append(problems, wrong...)
 	for _, f := range src.Flags {
 		a := assignment{key: Canonical(f.Key), values: []string{f.Value}, source: "flag " + f.Name}
-		if _, ok := lookup(a.key); !ok {
+		if _, ok := Lookup(a.key); !ok {
 			problems = append(problems, a.problem(unknownKey(f.Key)))
 			continue
 		}
@@ -130,8 +130,10 @@ func build(given []assignment) (*Settings, []Problem) {
 			}
 			before := *s
 			_ = s.apply(a) // it was tried above
-			for _, changed := range before.Changed(s) {
-				s.origin[changed.Key] = a
+			if deprecated {
+				for _, changed := range before.Changed(s) {
+					s.origin[changed.Key] = a
+				}
 			}
 			s.origin[d.Key] = a
 		}
@@ -140,7 +142,7 @@ func build(given []assignment) (*Settings, []Problem) {
 }
 
 func (s *Settings) apply(a assignment) error {
-	d, ok := lookup(a.key)
+	d, ok := Lookup(a.key)
 	if !ok {
 		return unknownKey(a.key)
 	}

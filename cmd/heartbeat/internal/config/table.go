@@ -225,7 +225,8 @@ var byKey = func() map[string]Setting {
 	return m
 }()
 
-func lookup(key string) (Setting, bool) {
+// Lookup returns the setting with that key.
+func Lookup(key string) (Setting, bool) {
 	d, ok := byKey[key]
 	return d, ok
 }

@@ -43,7 +43,7 @@ type reader struct {
 // section reads the pairs below a prefix such as "probe.".
 func (r *reader) section(what, prefix string, node *yaml.Node) {
 	r.Fields(what, prefix, node, func(name string, key, value *yaml.Node) {
-		switch d, isSetting := lookup(name); {
+		switch d, isSetting := Lookup(name); {
 		case strings.Contains(key.Value, "."):
 			r.Wrong(key, "key %q: keys are nested, not dotted: write %s", key.Value, nested(key.Value))
 		case isSetting:

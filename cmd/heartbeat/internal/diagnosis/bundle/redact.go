@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"heartbeat/cmd/heartbeat/internal/discovery/services/check"
+	"heartbeat/gossip/usertext"
 	"heartbeat/gossip/usertext/yamltext"
 )
 
@@ -32,31 +32,31 @@ var (
 	// opaque are the keys below which users choose the keys too.
 	opaque = []string{"headers", "env", "body", "tags"}
 
-	secretName = regexp.MustCompile(`(?i)pass(w|phr|$)|_pwd|secret|token|key$|credential|auth($|oriz)|cookie|signature`)
-	word       = regexp.MustCompile(`[\w+.~%-]{8,}`)
-	base64Word = regexp.MustCompile(`[\w+/=.~-]{16,}`)
-	digit      = regexp.MustCompile(`\d`)
-	letter     = regexp.MustCompile(`[A-Za-z]`)
+	secretName = usertext.Pattern(`(?i)pass(w|phr|$)|_pwd|secret|token|key$|credential|auth($|oriz)|cookie|signature`)
+	word       = usertext.Pattern(`[\w+.~%-]{8,}`)
+	base64Word = usertext.Pattern(`[\w+/=.~-]{16,}`)
+	digit      = usertext.Pattern(`\d`)
+	letter     = usertext.Pattern(`[A-Za-z]`)
 	// shapes are secrets that need no context: gossip keys of 128 and 256 bits, JWTs and private keys.
-	shapes = regexp.MustCompile(`[A-Za-z0-9+/]{43}=|[A-Za-z0-9+/]{22}==|eyJ[\w-]+\.[\w-]+\.[\w-]*|` +
+	shapes = usertext.Pattern(`[A-Za-z0-9+/]{43}=|[A-Za-z0-9+/]{22}==|eyJ[\w-]+\.[\w-]+\.[\w-]*|` +
 		`(?s:-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*-----|$))`)
-	jsonString = regexp.MustCompile(`("(?:[^"\\]|\\.)*")(?:(\s*:\s*)("(?:[^"\\]|\\.)*"))?`)
+	jsonString = usertext.Pattern(`("(?:[^"\\]|\\.)*")(?:(\s*:\s*)("(?:[^"\\]|\\.)*"))?`)
 )
 
 var (
-	announcementLine = regexp.MustCompile(`(?m)^.*(?:"event":"|event=)announcement\b.*$`)
+	announcementLine = usertext.Pattern(`(?m)^.*(?:"event":"|event=)announcement\b.*$`)
 	// sessionPath matches a request for one session in the audit log, which escapes paths and may cut them short.
-	sessionPath = regexp.MustCompile(`(/v1/sessions/)[^\s"\\]+?((?:/close|/owner)?(?:[\s"\\]|$))`)
+	sessionPath = usertext.Pattern(`(/v1/sessions/)[^\s"\\]+?((?:/close|/owner)?(?:[\s"\\]|$))`)
 )
 
 // withoutApplicationText removes announcements and session IDs from a log.
 func withoutApplicationText(log []byte) []byte {
-	log = announcementLine.ReplaceAll(log, []byte(`{"event":"announcement","message":"`+redacted+`"}`))
-	return sessionPath.ReplaceAllFunc(log, func(match []byte) []byte {
+	log = announcementLine().ReplaceAll(log, []byte(`{"event":"announcement","message":"`+redacted+`"}`))
+	return sessionPath().ReplaceAllFunc(log, func(match []byte) []byte {
 		if slices.Contains(sessionRoutes, strings.TrimRight(string(match[len("/v1/sessions/"):]), "\"\\ \t\r\n")) {
 			return match
 		}
-		return sessionPath.ReplaceAll(match, []byte("${1}"+redacted+"${2}"))
+		return sessionPath().ReplaceAll(match, []byte("${1}"+redacted+"${2}"))
 	})
 }
 
@@ -100,8 +100,8 @@ func (s secrets) fromText(text string) {
 	for _, secret := range check.Credentials(" " + text) {
 		s[secret] = true
 	}
-	for _, w := range word.FindAllString(text, -1) {
-		if letter.MatchString(w) && (digit.MatchString(w) || len(w) >= 20) {
+	for _, w := range word().FindAllString(text, -1) {
+		if letter().MatchString(w) && (digit().MatchString(w) || len(w) >= 20) {
 			s.add(w)
 		}
 	}
@@ -109,13 +109,13 @@ func (s secrets) fromText(text string) {
 
 func (s secrets) fromSecretFile(text string) {
 	s.add(text)
-	s.add(base64Word.FindAllString(text, -1)...)
+	s.add(base64Word().FindAllString(text, -1)...)
 }
 
 func (s secrets) fromEnvironment(env []string) {
 	for _, variable := range env {
 		name, value, _ := strings.Cut(variable, "=")
-		if secretName.MatchString(name) && !strings.HasSuffix(name, "_FILE") {
+		if secretName().MatchString(name) && !strings.HasSuffix(name, "_FILE") {
 			s.add(value)
 		}
 		s.add(check.Credentials(value)...)
@@ -126,7 +126,7 @@ func (s secrets) fromEnvironment(env []string) {
 func (s secrets) outline(data []byte) ([]byte, error) {
 	for line := range strings.Lines(string(data)) { // the only search that a file with a syntax error gets
 		for _, secret := range check.Credentials(line) {
-			if digit.MatchString(secret) || len(secret) >= 12 { // not the "true" of `pass: true`
+			if digit().MatchString(secret) || len(secret) >= 12 { // not the "true" of `pass: true`
 				s.add(secret)
 			}
 		}
@@ -170,7 +170,7 @@ func (s secrets) strip(n *yaml.Node, key, section string) any {
 	switch {
 	case section == "" && slices.Contains(harmless, key):
 		return n.Value
-	case section == "tags" && !secretName.MatchString(key):
+	case section == "tags" && !secretName().MatchString(key):
 		// Members see tags anyway, and the member list is of little use without them.
 	case section != "":
 		s.add(n.Value)
@@ -213,7 +213,7 @@ func (s secrets) scrubber() scrubber {
 }
 
 func (s scrubber) text(text string) string {
-	return check.Redact(shapes.ReplaceAllString(s.known.Replace(text), redacted))
+	return check.Redact(shapes().ReplaceAllString(s.known.Replace(text), redacted))
 }
 
 // file scrubs JSON string by string, which undoes its escapes and leaves it valid.
@@ -233,9 +233,9 @@ func (s scrubber) file(name string, data []byte) []byte {
 			out.WriteString(s.text(string(document)))
 			continue
 		}
-		clean := jsonString.ReplaceAllStringFunc(string(document), func(match string) string {
+		clean := jsonString().ReplaceAllStringFunc(string(document), func(match string) string {
 			if _, ok := scrubbed[match]; !ok {
-				scrubbed[match] = s.field(jsonString.FindStringSubmatch(match))
+				scrubbed[match] = s.field(jsonString().FindStringSubmatch(match))
 			}
 			return scrubbed[match]
 		})
@@ -257,7 +257,7 @@ func (s scrubber) field(match []string) string {
 	switch key := match[1]; {
 	case match[3] == "":
 		return scrub(key)
-	case secretName.MatchString(strings.Trim(key, `"`)):
+	case secretName().MatchString(strings.Trim(key, `"`)):
 		return scrub(key) + match[2] + `"` + redacted + `"`
 	default:
 		return scrub(key) + match[2] + scrub(match[3])

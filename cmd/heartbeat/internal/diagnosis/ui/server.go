@@ -35,7 +35,9 @@ var (
 	//go:embed incidents.js
 	incidentsScript string
 
-	page = strings.Replace(markup, "// status.js\n", statusScript+linksScript+incidentsScript, 1)
+	page = sync.OnceValue(func() string {
+		return strings.Replace(markup, "// status.js\n", statusScript+linksScript+incidentsScript, 1)
+	})
 )
 
 // asked are the only routes of the agents' API that the page may use.
@@ -169,11 +171,13 @@ func (s *Server) members(next http.HandlerFunc) http.HandlerFunc {
 }
 
 // policy allows the page's own script and style by their hashes, and nothing else.
-var policy = "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'" +
-	"; script-src " + hashOf("script") + "; style-src " + hashOf("style")
+func policy() string {
+	return "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'" +
+		"; script-src " + hashOf("script") + "; style-src " + hashOf("style")
+}
 
 func hashOf(tag string) string {
-	_, rest, _ := strings.Cut(page, "<"+tag+">")
+	_, rest, _ := strings.Cut(page(), "<"+tag+">")
 	inner, _, _ := strings.Cut(rest, "</"+tag+">")
 	sum := sha256.Sum256([]byte(inner))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
@@ -181,9 +185,9 @@ func hashOf(tag string) string {
 
 // servePage needs no token, for the page holds nothing but itself.
 func servePage(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Security-Policy", policy)
+	w.Header().Set("Content-Security-Policy", policy())
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	_, _ = io.WriteString(w, page) // the browser may have gone
+	_, _ = io.WriteString(w, page()) // the browser may have gone
 }
 
 func (s *Server) listAgents(w http.ResponseWriter, _ *http.Request) {

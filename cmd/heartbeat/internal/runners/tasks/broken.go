@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/gossip/usertext"
 )
 
 // brokenFile is a task file with a mistake. Its claims may be unknown, as after a syntax error.
@@ -15,7 +16,7 @@ type brokenFile struct {
 	text string // empty if it cannot be read
 }
 
-var comment = regexp.MustCompile(`(?m)(^|\s)#.*$`)
+var comment = usertext.Pattern(`(?m)(^|\s)#.*$`)
 
 // mayClaim guesses from the text whether the file declares what another file claims. Without a text, it goes by the
 // names: shop.old.yaml may be a copy of shop.yaml.
@@ -42,7 +43,7 @@ func (b brokenFile) mayClaim(c claim, file string) bool {
 // the tasks of shop.old.yaml. claims are by file.
 func shadowed(broken []brokenFile, files []string, claims map[string][]claim, names map[string]bool) (problems []config.Problem) {
 	for _, b := range broken {
-		b.text = comment.ReplaceAllString(b.text, "")
+		b.text = comment().ReplaceAllString(b.text, "")
 		for _, file := range files {
 			for _, c := range claims[file] {
 				if file != b.path && !names[c.task] && b.mayClaim(c, file) {

@@ -6,13 +6,13 @@ import (
 	"maps"
 	"net/netip"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/runners/leadrun"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext"
 )
 
 // Addresses returns the IP addresses among the arguments of `heartbeat address`, as hosts compare them.
@@ -42,14 +42,14 @@ func (t *Task) declaration() httpapi.ReportedTask {
 	return d
 }
 
-var templateService = regexp.MustCompile(`\b(?:serving|instances)\s+"([^"]+)"((?:\s+"[^"]*")*)`)
+var templateService = usertext.Pattern(`\b(?:serving|instances)\s+"([^"]+)"((?:\s+"[^"]*")*)`)
 
 // Services returns the services that the task needs. Of a template, it finds only those that are named literally.
 func (t *Task) Services() (names []string, local bool) {
 	if service := t.flag("service"); service != "" && slices.Equal(t.kind.command, leadRun) {
 		return []string{service}, true
 	}
-	for _, match := range templateService.FindAllStringSubmatch(t.template, -1) {
+	for _, match := range templateService().FindAllStringSubmatch(t.template, -1) {
 		if !strings.Contains(match[2], `"optional"`) && !slices.Contains(names, match[1]) {
 			names = append(names, match[1])
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,8 +23,8 @@ type FlagType string
 type Flags func(command []string) map[string]FlagType
 
 var (
-	taskName     = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
-	variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	taskName     = usertext.Pattern(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+	variableName = usertext.Pattern(`^[A-Za-z_][A-Za-z0-9_]*$`)
 )
 
 // parser reads one task file.
@@ -66,7 +65,7 @@ func parse(file string, data []byte, flags Flags) ([]*Task, []claim, []config.Pr
 
 func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
 	t := &Task{name: name.Value, place: p.Place(name), spec: spec{kind: k, dir: "/"}}
-	if !taskName.MatchString(t.name) {
+	if !taskName().MatchString(t.name) {
 		p.Wrong(name, "%q is not a task name: use 1 to 63 letters, digits, '.', '_' and '-', and begin with a letter or digit", t.name)
 		return t
 	}
@@ -233,7 +232,7 @@ func (p *parser) env(t *Task, node *yaml.Node) {
 		return
 	}
 	p.Tags("env", node, func(name *yaml.Node, value string) {
-		if !variableName.MatchString(name.Value) {
+		if !variableName().MatchString(name.Value) {
 			p.Wrong(name, "env: a variable name has only letters, digits and _")
 		}
 		t.env = append(t.env, name.Value+"="+value)
