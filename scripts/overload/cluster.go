@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,48 +20,64 @@ import (
 	"heartbeat/scripts/internal/rig"
 )
 
-// startInterval separates the starts of two agents.
-const startInterval = 80 * time.Millisecond
-
 // cluster is one agent on each of some hosts.
 type cluster struct {
-	label  string
-	group  *rig.Group
-	agents []*agent
+	label     string
+	group     *rig.Group
+	agents    []*agent
+	software  software
+	began     usage         // before the first start
+	exitedCPU time.Duration // of the agents that were restarted
 }
 
 type agent struct {
 	*host
 
-	pid    int
-	log    *os.File
-	unread bytes.Buffer // an incomplete line of the log
-	event  *regexp.Regexp
-	view   map[string]bool // the members that it lists
+	pid     int
+	log     *os.File
+	unread  bytes.Buffer // an incomplete line of the log
+	event   *regexp.Regexp
+	view    map[string]bool // the members that it lists
+	removed []string        // the members that it has removed, until they are judged
 }
 
 // startCluster starts agents that join through the first host. close must be called even after an error.
 func startCluster(ctx context.Context, label string, sw software, hosts []*host) (*cluster, error) {
 	group, err := rig.NewGroup(ctx, "heartbeat-overload")
-	c := &cluster{label: label, group: group}
+	c := &cluster{label: label, group: group, software: sw}
 	if err != nil {
 		return c, err
 	}
+	before, err := sentByHost()
+	if err != nil {
+		return c, err
+	}
+	c.began.at = time.Now()
 	for _, h := range hosts {
-		if err := h.Do(func() error { return group.Start(h.name, sw.command(h, hosts[0])...) }); err != nil {
-			return c, err
-		}
-		log, err := os.Open(group.LogPath(h.name))
-		if err != nil {
-			return c, err
-		}
-		a := &agent{host: h, pid: group.PID(h.name), log: log, event: sw.event, view: map[string]bool{}}
-		c.agents = append(c.agents, a)
-		if err := rig.Sleep(ctx, startInterval); err != nil {
+		c.began.packets += before[h.name].packets / float64(len(hosts))
+		c.began.bytes += before[h.name].bytes / float64(len(hosts))
+		if err := cmp.Or(c.start(h, hosts[0]), rig.Sleep(ctx, *gap)); err != nil {
 			return c, err
 		}
 	}
 	return c, nil
+}
+
+func (c *cluster) start(h, seed *host) error {
+	command := c.software.command(h, seed)
+	if *saveState {
+		command = append(command, c.software.stateFlag, filepath.Join(c.group.Dir, h.name+".state"))
+	}
+	if err := h.Do(func() error { return c.group.Start(h.name, command...) }); err != nil {
+		return err
+	}
+	log, err := os.Open(c.group.LogPath(h.name))
+	if err != nil {
+		return err
+	}
+	a := &agent{host: h, pid: c.group.PID(h.name), log: log, event: c.software.event, view: map[string]bool{}}
+	c.agents = append(c.agents, a)
+	return nil
 }
 
 func (c *cluster) close() {
@@ -92,10 +109,10 @@ func (c *cluster) kill(chosen func(*agent) bool) {
 	c.agents = slices.DeleteFunc(c.agents, chosen)
 }
 
-// follow applies the new lines of the log to the view, and returns the members that they removed.
-func (a *agent) follow() (removed []string, err error) {
+// follow applies the new lines of the log to the view, and notes the members that they removed.
+func (a *agent) follow() error {
 	if _, err := a.unread.ReadFrom(a.log); err != nil {
-		return nil, err
+		return err
 	}
 	complete := a.unread.Next(bytes.LastIndexByte(a.unread.Bytes(), '\n') + 1)
 	for line := range bytes.Lines(complete) {
@@ -105,17 +122,17 @@ func (a *agent) follow() (removed []string, err error) {
 			a.view[string(found[2])] = true
 		default:
 			delete(a.view, string(found[2]))
-			removed = append(removed, string(found[2]))
+			a.removed = append(a.removed, string(found[2]))
 		}
 	}
-	return removed, nil
+	return nil
 }
 
 // awaitMembers waits until every agent lists that many members.
 func (c *cluster) awaitMembers(ctx context.Context, count int) error {
 	return c.group.Explain(rig.Await(ctx, 2*time.Minute, func() error {
 		for _, a := range c.agents {
-			if _, err := a.follow(); err != nil {
+			if err := a.follow(); err != nil {
 				return err
 			}
 			if len(a.view) != count {
@@ -147,6 +164,7 @@ type usage struct {
 
 // usage fails if an agent has exited.
 func (c *cluster) usage() (u usage, err error) {
+	u.cpu = c.exitedCPU / time.Duration(len(c.agents))
 	for _, a := range c.agents {
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.pid))
 		if err != nil {

@@ -26,11 +26,16 @@ import (
 
 var (
 	program   = flag.String("heartbeat", "bin/heartbeat", "the heartbeat `binary`")
-	serfPath  = flag.String("serf", "", "a Serf `binary`, which runs once for comparison")
-	oldPath   = flag.String("old", "", "the `binary` of an earlier release, which runs once for comparison")
+	serfPath  = flag.String("serf", "", "a Serf `binary`, for comparison")
+	oldPath   = flag.String("old", "", "the `binary` of an earlier release, for comparison")
 	nodes     = flag.Int("nodes", 150, "number of agents")
 	runs      = flag.Int("runs", 3, "number of runs of heartbeat, each on a new cluster")
+	peerRuns  = flag.Int("peer-runs", 1, "number of runs of -serf and of -old")
+	gap       = flag.Duration("gap", 80*time.Millisecond, "time between two starts; 250ms leaves two cores CPU to spare")
+	saveState = flag.Bool("state", false, "give each agent a data directory, and Serf a snapshot")
 	phaseList = flag.String("phases", "blip,flap,stop,split,heal,die", `the phases that follow start and a first idle phase:
+start   nothing further; with only start and rolling, there is no idle phase
+rolling five agents restart gracefully, one after the other
 blip    a zone is cut off for 3 s
 flap    a zone is cut off for 2 s and reconnected for 3 s, four times
 stop    all agents are paused for 12 s
@@ -68,7 +73,7 @@ func main() {
 	if os.Getenv(insideVariable) == "" {
 		code, err = rig.RunSandbox(ctx, insideVariable+"=1", os.Args[1:]...)
 	} else {
-		err = measure(ctx, planned, slices.Contains(phases, "subnet"))
+		err = measure(ctx, planned, phases)
 	}
 	stop()
 	if err != nil {
@@ -86,12 +91,12 @@ func checkFlags() error {
 		return fmt.Errorf("-nodes must be from %d to %d", zones, zones*maxHosts)
 	case *lost < 1 || *lost > maxHosts:
 		return fmt.Errorf("-lost must be from 1 to %d", maxHosts)
-	case *runs < 1:
-		return errors.New("-runs must be positive")
+	case *runs < 1 || *peerRuns < 1:
+		return errors.New("-runs and -peer-runs must be positive")
 	case *settle < time.Second:
 		return errors.New("-settle must be at least 1s")
-	case *steady < 0:
-		return errors.New("-steady must not be negative")
+	case *steady < 0 || *gap < 0:
+		return errors.New("-steady and -gap must not be negative")
 	}
 	needed := []string{*program, "ip", "nft"}
 	for _, peer := range []string{*serfPath, *oldPath} {
@@ -107,7 +112,7 @@ func checkFlags() error {
 	return nil
 }
 
-func measure(ctx context.Context, planned []phase, subnet bool) error {
+func measure(ctx context.Context, planned []phase, names []string) error {
 	if err := rig.EnterSandbox(); err != nil {
 		return err
 	}
@@ -123,10 +128,10 @@ func measure(ctx context.Context, planned []phase, subnet bool) error {
 		return measureCosts(ctx)
 	}
 	var err error
-	if len(planned) > 0 {
+	if len(planned) > 0 || slices.Contains(names, "start") {
 		err = compareFleets(ctx, planned)
 	}
-	if subnet && ctx.Err() == nil {
+	if slices.Contains(names, "subnet") && ctx.Err() == nil {
 		err = errors.Join(err, loseSubnet(ctx))
 	}
 	if err == nil && ctx.Err() == nil {
@@ -141,19 +146,27 @@ func compareFleets(ctx context.Context, planned []phase) error {
 	if err != nil {
 		return err
 	}
-	planned = append([]phase{{name: "start", length: *settle}, idle}, planned...)
+	if slices.ContainsFunc(planned, func(p phase) bool { return !isJoin(p.name) }) {
+		planned = slices.Insert(planned, 0, idle)
+	}
+	planned = slices.Insert(planned, 0, phase{name: "start", length: *settle})
 	printHeader()
 	toBeat := recordedSerf(*nodes, planned)
-	if *serfPath != "" {
-		rows, err := runFleet(ctx, "serf", serf, hosts, planned)
-		if err != nil {
-			return err
+	all := map[string][]row{}
+	for run := range *peerRuns {
+		if *serfPath != "" {
+			rows, err := runFleet(ctx, fmt.Sprint("serf-", run+1), serf, hosts, planned)
+			if err != nil {
+				return err
+			}
+			toBeat, all["serf"] = scoreOf(rows), append(all["serf"], rows...)
 		}
-		toBeat = scoreOf(rows)
-	}
-	if *oldPath != "" {
-		if _, err := runFleet(ctx, "old", heartbeat(*oldPath), hosts, planned); err != nil {
-			return err
+		if *oldPath != "" {
+			rows, err := runFleet(ctx, fmt.Sprint("old-", run+1), heartbeat(*oldPath), hosts, planned)
+			if err != nil {
+				return err
+			}
+			all["old"] = append(all["old"], rows...)
 		}
 	}
 	if toBeat.dieBytes == 0 && planned[len(planned)-1].name == "die" {
@@ -166,6 +179,7 @@ func compareFleets(ctx context.Context, planned []phase) error {
 		if err != nil {
 			return errors.Join(missed, err)
 		}
+		all["heartbeat"] = append(all["heartbeat"], rows...)
 		found := misses(rows, toBeat)
 		if *starved {
 			found = starvedMisses(rows)
@@ -174,5 +188,5 @@ func compareFleets(ctx context.Context, planned []phase) error {
 			missed = errors.Join(missed, fmt.Errorf("%s: %s", label, miss))
 		}
 	}
-	return missed
+	return errors.Join(missed, judgeJoins(all, *gap >= spareGap))
 }

@@ -51,6 +51,7 @@ var (
 		{name: "blip", fault: outages(1, 3*time.Second, 0), brief: true, length: 25 * time.Second},
 		{name: "flap", fault: outages(4, 2*time.Second, 3*time.Second), brief: true, length: 30 * time.Second},
 		{name: "stop", fault: pauseAll(12 * time.Second), brief: true, length: 25 * time.Second},
+		{name: "rolling", fault: restartInTurn, brief: true, length: 25 * time.Second},
 		{name: "bridge", fault: cut([][2]int{{1, lastZone}}), length: 45 * time.Second, end: atLength},
 		{name: "split", fault: cut(isolation), length: 45 * time.Second, end: whenRight, apart: true},
 		{name: "die", fault: powerOffZone, length: 30 * time.Second},
@@ -63,12 +64,13 @@ func plan(names []string) (phases []phase, err error) {
 		known := slices.IndexFunc(allPhases, func(p phase) bool { return p.name == name })
 		switch {
 		case name == "subnet": // it has its own cluster
+		case name == "start": // every run has it
 		case name == "heal":
 			if i == 0 || names[i-1] != "split" {
 				return nil, errors.New("the phase heal must follow split")
 			}
 		case known < 0:
-			return nil, fmt.Errorf("unknown phase %q: use blip, flap, stop, split, heal, bridge, die, idle or subnet", name)
+			return nil, fmt.Errorf("unknown phase %q: -help lists them", name)
 		case slices.Contains(names[:i], "die"):
 			return nil, fmt.Errorf("the phase %s cannot follow die, which leaves only two zones", name)
 		case name == "split":
@@ -136,6 +138,7 @@ type row struct {
 	// The time after an early end counts at the final rate.
 	fullBytes float64
 	megabytes float64
+	kilobytes float64 // sent in all
 }
 
 func printHeader() {
@@ -143,14 +146,17 @@ func printHeader() {
 	fmt.Println("run          phase   watched  views right  wrong verdicts  packets  busiest s  last 5 s    bytes      kB  CPU ms     MB")
 }
 
-func (r *row) print(label string) {
-	right := "never"
-	if r.rightAfter != never {
-		right = fmt.Sprintf("%.1f s", r.rightAfter.Seconds())
+func timeText(d time.Duration) string {
+	if d == never {
+		return "never"
 	}
-	seconds := r.watched.Seconds()
+	return fmt.Sprintf("%.1f s", d.Seconds())
+}
+
+func (r *row) print(label string) {
+	seconds, right := r.watched.Seconds(), timeText(r.rightAfter)
 	fmt.Printf("%-12s %-7s %5.0f s %12s %15d %8.1f %10.1f %9.1f %8.0f %7.1f %7.1f %6.1f\n", label, r.phase, seconds, right,
-		r.wrong, r.packets, r.peak, r.final, r.bytes, r.bytes*seconds/1000, r.cpuMillis, r.megabytes)
+		r.wrong, r.packets, r.peak, r.final, r.bytes, r.kilobytes, r.cpuMillis, r.megabytes)
 }
 
 // runFleet takes a new cluster through the phases, and prints their rows.
@@ -165,11 +171,18 @@ func runFleet(ctx context.Context, label string, sw software, hosts []*host, pha
 	}
 	var rows []row
 	for _, p := range phases {
+		before, err := c.usage()
+		if err != nil {
+			return nil, err
+		}
+		if p.name == "start" {
+			before = c.began
+		}
 		began, err := p.begin(ctx, c)
 		if err != nil {
 			return nil, err
 		}
-		r, err := p.watch(ctx, c, began)
+		r, err := p.watch(ctx, c, began, before)
 		if err != nil {
 			return nil, err
 		}
@@ -207,8 +220,8 @@ func (h history) rate(window time.Duration) traffic {
 	return traffic{(last.packets - first.packets) / seconds, (last.bytes - first.bytes) / seconds}
 }
 
-// watch samples the views and the traffic until the phase is over.
-func (p *phase) watch(ctx context.Context, c *cluster, began time.Time) (row, error) {
+// watch samples the views and the traffic until the phase is over. before precedes its fault.
+func (p *phase) watch(ctx context.Context, c *cluster, began time.Time, before usage) (row, error) {
 	r := row{phase: p.name, rightAfter: never}
 	first, err := c.usage()
 	if err != nil {
@@ -242,6 +255,11 @@ func (p *phase) watch(ctx context.Context, c *cluster, began time.Time) (row, er
 	r.packets, r.bytes = mean.packets, mean.bytes
 	r.fullBytes = (1-skipped)*mean.bytes + skipped*samples.rate(finalWindow).bytes
 	last, err := c.usage()
+	if isJoin(p.name) {
+		first, mean = before, history{before, last}.rate(never)
+		r.packets, r.bytes = mean.packets, mean.bytes
+	}
+	r.kilobytes = (last.bytes - first.bytes) / 1000
 	r.cpuMillis, r.megabytes = 1000*(last.cpu-first.cpu).Seconds()/last.at.Sub(first.at).Seconds(), last.megabytes
 	return r, err
 }
@@ -261,14 +279,14 @@ func (p *phase) over(r *row, steady time.Duration) bool {
 func (p *phase) judgeViews(agents []*agent) (right bool, wrong int, err error) {
 	right = true
 	for _, observer := range agents {
-		removed, err := observer.follow()
-		if err != nil {
+		if err := observer.follow(); err != nil {
 			return false, 0, err
 		}
 		verdicts := map[string]int{}
-		for _, name := range removed {
+		for _, name := range observer.removed {
 			verdicts[name]++
 		}
+		observer.removed = nil
 		wanted := 0
 		for _, member := range agents {
 			if p.shouldList(observer, member) {

@@ -25,7 +25,8 @@ func writeKeyring() error {
 
 // software is a program under test. Its views are read from its logs, because queries would add to its load.
 type software struct {
-	command func(h, seed *host) []string
+	command   func(h, seed *host) []string
+	stateFlag string // takes the path at which an agent saves its members
 	// event matches a change of the view. The first group is empty if a member was removed; the second is its name.
 	event *regexp.Regexp
 }
@@ -39,7 +40,8 @@ func heartbeat(binary string) software {
 				"--keyring", keyringPath,
 			}, strings.Fields(*agentFlags)...)
 		},
-		event: regexp.MustCompile(`"event":"(?:(joined|recovered)|failed|left)".*?"member":"(\w+)"`),
+		stateFlag: "--data-dir",
+		event:     regexp.MustCompile(`"event":"(?:(joined|recovered)|failed|left)".*?"member":"(\w+)"`),
 	}
 }
 
@@ -50,5 +52,6 @@ var serf = software{
 			"-retry-interval", "1s", "-encrypt", base64.StdEncoding.EncodeToString(key),
 		}
 	},
-	event: regexp.MustCompile(`serf: EventMember(?:(Join)|Failed|Leave): (\w+)`),
+	stateFlag: "-snapshot",
+	event:     regexp.MustCompile(`serf: EventMember(?:(Join)|Failed|Leave): (\w+)`),
 }

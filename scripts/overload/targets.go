@@ -52,11 +52,14 @@ func recordedSerf(nodes int, phases []phase) (s score) {
 
 func (r *row) partOfSplit() bool { return r.phase == "split" || r.phase == "heal" }
 
-// misses describes the targets that a run has missed. Its first rows are start and idle.
+// misses describes the targets that a run has missed. Its first row is start, and idle precedes any fault.
 func misses(rows []row, serf score) (missed []string) {
 	miss := func(format string, args ...any) { missed = append(missed, fmt.Sprintf(format, args...)) }
-	idleRate := rows[1].packets
+	if len(rows) == 1 && rows[0].rightAfter == never {
+		miss("start: some views were wrong at the end")
+	}
 	for _, r := range rows[1:] {
+		idleRate := rows[1].packets
 		limit, limited := rightWithin[r.phase]
 		if r.rightAfter == never {
 			miss("%s: some views were wrong at the end", r.phase)

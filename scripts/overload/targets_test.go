@@ -120,3 +120,13 @@ func TestViewsFollowALog(t *testing.T) {
 		}
 	}
 }
+
+func TestJoinsAreJudgedByTheirMedians(t *testing.T) {
+	start := func(kilobytes float64) row { return row{phase: "start", kilobytes: kilobytes} }
+	for median, met := range map[float64]bool{109: true, 111: false} {
+		rows := map[string][]row{"serf": {start(100)}, "heartbeat": {start(500), start(1), start(median)}}
+		if err := judgeJoins(rows, true); (err == nil) != met || judgeJoins(rows, false) != nil {
+			t.Errorf("with a median of %v kB: %v", median, err)
+		}
+	}
+}
