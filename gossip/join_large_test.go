@@ -9,12 +9,10 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
-	"heartbeat/simulator/testtier"
 )
 
 func TestNewcomerDoesNotGossipALargeListBack(t *testing.T) {
-	testtier.System(t)
-	const size = 300
+	const size = 20
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 		f := newFleet(t, net, 0, nil)
 		for f.started < size {
@@ -30,6 +28,9 @@ func TestNewcomerDoesNotGossipALargeListBack(t *testing.T) {
 		newcomer := f.nodes[size]
 		if sent := newcomer.Stats().SentBytes["alive"]; sent > 3000 {
 			t.Errorf("the newcomer has gossiped %d bytes of alive messages", sent)
+		}
+		if m, _ := newcomer.View().Member("n2"); m.Incarnation != 1 || newcomer.Self().Incarnation != 1 {
+			t.Errorf("the newcomer is at incarnation %d, and lists n2 at %d", newcomer.Self().Incarnation, m.Incarnation)
 		}
 		if slices.ContainsFunc(f.nodes, func(n *gossip.Node) bool { return n.View().Count(membership.Alive) != size+1 }) {
 			t.Error("not every member lists the newcomer")

@@ -96,24 +96,19 @@ func (d *Detector) Join(addr string) error {
 	defer d.joining.Add(-1)
 	alone := d.Held() == 1
 	_, err := d.list.Join([]string{addr})
-	if err == nil && alone && d.Held() > maxEchoed {
-		d.dropEcho()
+	limit := maxEchoed
+	if d.digests == nil {
+		limit = maxEchoedWithoutDigests
+	}
+	if err == nil && alone && d.Held() > limit {
+		peers.FilterBroadcasts(d.list, d.tap.IsNews)
 	}
 	return err
 }
 
-// maxEchoed is the size of the largest member list that a newcomer gossips back. Nodes that start together find each
-// other sooner that way, but a list of 2,000 members would take minutes.
-const maxEchoed = 256
-
-// dropEcho discards the gossip that memberlist has queued for the seed's list, and announces this node again.
-func (d *Detector) dropEcho() {
-	d.turn.Lock()
-	defer d.turn.Unlock()
-	if !d.Left() && peers.DropBroadcasts(d.list) == nil {
-		_ = d.list.UpdateNode(time.Nanosecond) // it stays queued after the timeout
-	}
-}
+// These are the sizes of the largest member list that a newcomer gossips back. Nodes that start together find each
+// other that way, but anti-entropy does so with far fewer bytes.
+const maxEchoed, maxEchoedWithoutDigests = 8, 256
 
 // Joining reports whether a Join is in progress.
 func (d *Detector) Joining() bool { return d.joining.Load() > 0 }

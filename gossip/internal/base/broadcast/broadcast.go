@@ -91,3 +91,28 @@ func (single) Invalidates(memberlist.Broadcast) bool { return false }
 func (m single) Message() []byte                     { return m }
 func (single) Finished()                             {}
 func (single) UniqueBroadcast()                      {}
+
+// Filter removes the messages that keep refuses from a protected queue. Unlike Reset, it loses none that are queued
+// meanwhile. The others get all their transmissions again.
+func Filter(list *memberlist.TransmitLimitedQueue, keep func(message []byte) bool) {
+	var kept [][]byte
+	seen := map[string]bool{}
+	for {
+		batch := list.GetBroadcasts(0, len(unsendable)-1) // the queue deletes only what it has handed out often enough
+		if len(batch) == 0 {
+			break
+		}
+		for _, message := range batch {
+			if seen[string(message)] {
+				continue
+			}
+			seen[string(message)] = true
+			if keep(message) {
+				kept = append(kept, message)
+			}
+		}
+	}
+	for _, message := range kept {
+		list.QueueBroadcast(single(message))
+	}
+}

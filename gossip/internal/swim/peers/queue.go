@@ -38,3 +38,10 @@ func DropBroadcasts(m *memberlist.Memberlist) error {
 	}
 	return err
 }
+
+// FilterBroadcasts applies [broadcast.Filter] to memberlist's gossip queue, if it can be found.
+func FilterBroadcasts(m *memberlist.Memberlist, keep func(message []byte) bool) {
+	if queue, err := gossipQueue(m); err == nil {
+		broadcast.Filter(queue, keep)
+	}
+}

@@ -69,3 +69,17 @@ func (t *Tap) withoutAccusations(packet []byte) []byte {
 func accuses(s wire.Seen) bool {
 	return s.Kind == wire.Suspect || s.Kind == wire.Dead && s.From != s.Node
 }
+
+// IsNews reports whether a message that memberlist has queued during a join is anything but another member's alive
+// message. The tap reads those, because nothing else reveals the incarnations in a seed's list.
+func (t *Tap) IsNews(message []byte) bool {
+	news := true
+	packet, _ := wire.Wrap(message, t.cfg.Cluster, t.engineKey()) // a message that cannot be read stays
+	_ = t.peeker.Peek(packet, func(s wire.Seen) {
+		if s.Kind == wire.Alive && s.Node != t.cfg.Name {
+			news = false
+			t.see(s, membership.SourceOutbound)
+		}
+	})
+	return news
+}
