@@ -37,3 +37,20 @@ func TestNewcomerDoesNotGossipALargeListBack(t *testing.T) {
 		}
 	})
 }
+
+func TestRestartSkipsSavedMembersThatItLists(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 20, 0)
+		r.stop(19)
+		n, saved := r.start("n20", hostAddr(19), false), r.saved[19].members
+		r.nodes = append(r.nodes, n)
+		if result, err := n.Rejoin(t.Context(), nil, saved, nil); err != nil || len(result.Joined) != 1 {
+			t.Errorf("it has exchanged state with %v: %v", result.Joined, err)
+		}
+		r.stop(0) // the first that it tries; it lists all others already
+		giveUp := func(_ int, _ time.Duration, err error) { t.Fatal(err) }
+		if result, err := n.Rejoin(t.Context(), nil, saved, giveUp); err != nil || len(result.Joined) == 0 {
+			t.Errorf("it has joined through %v: %v", result.Joined, err)
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/wait"
@@ -205,15 +206,19 @@ func (j *Joiner) joinThrough(ctx context.Context, s search, defaultPort int) (Jo
 			targets, unverified[text] = append(targets, &SeedError{Seed: text, Addr: text}), true
 		}
 	}
+	var joined atomic.Bool
 	exchange := func(ctx context.Context, addr string) error {
 		if unverified[addr] {
+			if len(targets) > fewTargets && addr != targets[0].Addr && j.listsSoon(ctx, addr, &joined) {
+				return errListed
+			}
 			if err := j.checkSaved(netip.MustParseAddrPort(addr), s.saved); err != nil {
 				return err
 			}
 		}
 		return j.joinPatiently(ctx, addr)
 	}
-	for _, r := range j.tryTargets(ctx, targets, exchange, s.answered) {
+	for _, r := range j.tryTargets(ctx, targets, exchange, func() { joined.Store(true); s.answered() }) {
 		if r.Err == nil {
 			result.Joined = append(result.Joined, r.Addr)
 		} else {
@@ -221,6 +226,24 @@ func (j *Joiner) joinThrough(ctx context.Context, s search, defaultPort int) (Jo
 		}
 	}
 	return result, len(own) > 0 || len(targets)+len(result.Failed) == 0
+}
+
+// fewTargets are all tried at once. Of more, the first and the seeds get a head start: an exchange with a saved member
+// costs three lists, and adds nothing once that member is listed.
+const fewTargets = 8
+
+var errListed = errors.New("another exchange has brought this member")
+
+// listsSoon reports whether the node has joined and lists a live member at that address within the head start. Its
+// length varies, so that one saved member goes ahead if the first targets are down.
+func (j *Joiner) listsSoon(ctx context.Context, addr string, joined *atomic.Bool) bool {
+	const steps = 40 // per probe timeout
+	for range steps/4 + rand.N(steps/2) {
+		if !wait.For(ctx, j.cfg.ProbeTimeout/steps) || joined.Load() && len(j.membersAt([]string{addr})) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // joinAtDefaultPort tries those seeds again that name no port, after nobody was joined at this node's own one: not where somebody listens at that, who
@@ -313,7 +336,7 @@ func (j *Joiner) tryTargets(ctx context.Context, targets []*SeedError, exchange 
 	for range targets {
 		select {
 		case t := <-outcomes:
-			if t == nil {
+			if t == nil || t.Err == errListed {
 				continue
 			}
 			if known = append(known, t); t.Err == nil {
