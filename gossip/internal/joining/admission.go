@@ -33,6 +33,11 @@ const admissionPeers = 3
 // only a list that has this node ends a refusal.
 func (j *Joiner) Check(ctx context.Context, joined []string) error {
 	seeds := random.Some(j.membersAt(joined), 1)
+	longList := j.detector.Held() > fewTargets
+	if longList && len(seeds) > 0 && j.detector.Agrees(ctx, seeds[0].Addr) {
+		j.step(admitted, nil)
+		return nil
+	}
 	for i, peer := range slices.Concat(seeds, random.Some(j.detector.Others(), admissionPeers)) {
 		tries := admissionTries
 		if i >= len(seeds) {

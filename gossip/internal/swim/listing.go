@@ -61,6 +61,17 @@ func (d *Detector) AgentsAt(ctx context.Context, addrs []netip.AddrPort) (found 
 	return found
 }
 
+// Agrees reports whether the node at addr has this node's digest, and therefore lists this node.
+func (d *Detector) Agrees(ctx context.Context, addr netip.AddrPort) (agrees bool) {
+	d.Drain()
+	if own, ok := d.digests.Own(); ok {
+		d.prober.Ask(ctx, []netip.AddrPort{addr}, d.cfg.ProbeTimeout/4, func(a peers.Answer) {
+			agrees = a.Who == peers.Agent && a.Digest.Sum == own.Sum
+		})
+	}
+	return agrees
+}
+
 // Unanswered reports whether a state exchange may have failed because no node runs at the address.
 func Unanswered(err error) bool { return NobodyThere(err) || peers.RefusalOf(err) == peers.NotNow }
 
