@@ -121,7 +121,7 @@ var quantities = []quantity{
 		func(text string) (float64, bool) {
 			number, percent := strings.CutSuffix(text, "%")
 			v, err := strconv.ParseFloat(number, 64)
-			return v, percent && err == nil
+			return v, (percent || v == 0) && err == nil
 		},
 		func(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) + "%" },
 	},

@@ -23,6 +23,7 @@ func TestParseParameter(t *testing.T) {
 		{"nodes=10..50/20", []string{"10", "30", "50"}},
 		{"nodes=10..49/20", []string{"10", "30"}},
 		{"nodes=5..5/1", []string{"5"}},
+		{"loss=0..80%/40%", []string{"0%", "40%", "80%"}},
 		{"loss=0,1%..5%/2%", []string{"0", "1%", "3%", "5%"}},
 		{"network.loss=0.1..0.5/0.1", []string{"0.1", "0.2", "0.3", "0.4", "0.5"}},
 		{"probe.interval=500ms..1.5s/500ms", []string{"500ms", "1s", "1.5s"}},
@@ -53,7 +54,7 @@ func TestParseParameterRefuses(t *testing.T) {
 		{"nodes=0..1e9/1", "fewer than 400"},
 		{"nodes=nan..10/1", "must ascend"},
 		{"nodes=1..inf/1", "must ascend"},
-		{"loss=0..5%/1%", "invalid range"},
+		{"loss=1..5%/1%", "invalid range"},
 		{"probe.interval=1s..2s/1%", "invalid range"},
 		{"seeds=1,2", "cannot be varied"},
 	} {

@@ -63,7 +63,7 @@ func direction(r *oracle.Row) (word, kind string) {
 
 // sweepBanner gives the range of the measure that varies most, with the points at its two ends.
 func sweepBanner(s *result.Sweep, o *overview) *banner {
-	b := &banner{Kind: "warn", Text: cmp.Or(similarText(o.columns), "nothing was measured")}
+	b := &banner{Kind: "warn", Text: cmp.Or(similarText(o.columns), "no difference was measured")}
 	if c := o.main(); c != nil {
 		with := func(end reading) string {
 			var labels []string
@@ -108,7 +108,11 @@ func missedExpectations(arms []result.Arm) (missed []check) {
 			if labels[c.Expected] == nil {
 				missed = append(missed, check{Expected: c.Expected})
 			}
-			labels[c.Expected] = append(labels[c.Expected], armName(&arm))
+			label := armName(&arm)
+			if strings.HasPrefix(c.Text, "Not measured") {
+				label += " (cannot be checked)"
+			}
+			labels[c.Expected] = append(labels[c.Expected], label)
 		}
 	}
 	for i, c := range missed {

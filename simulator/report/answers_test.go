@@ -86,10 +86,10 @@ func TestAbortedRunsMeasureNothing(t *testing.T) {
 
 func TestSuspicionsInFewSeedsDecideNothing(t *testing.T) {
 	arm := func(suspicions int) result.Arm {
-		counts := []oracle.CountSummary{{Name: "false_suspicions", Total: suspicions}}
+		counts := []oracle.CountSummary{{Name: "refutations", Total: suspicions}}
 		return result.Arm{Result: &result.Result{Summary: oracle.Summary{Runs: 1, Counts: counts}}}
 	}
-	for seeds, want := range map[int]string{3: "no clear difference", 12: "running nodes suspected 6 -> 0"} {
+	for seeds, want := range map[int]string{3: "no clear difference", 12: "suspicions refuted 6 -> 0"} {
 		got := comparisonBanner(&result.Comparison{
 			Arms: []result.Arm{arm(6), arm(0)},
 			Against: []oracle.Comparison{{RunsA: seeds, RunsB: seeds, Paired: true, Rows: []oracle.Row{
@@ -128,5 +128,19 @@ func TestAMedianDoesNotHideItsTail(t *testing.T) {
 	o := overviewOf(&result.Comparison{Arms: []result.Arm{{Result: &result.Result{Summary: oracle.Summary{Runs: 1, Times: times}}}}})
 	if got := o.columns[1].readings[0].cell(); got != "6.0s, slowest 118s" {
 		t.Error(got)
+	}
+}
+
+func TestSimilarHidesNoRow(t *testing.T) {
+	usual := reading{value: 6, measured: true, text: "6.0s"}
+	for other, want := range map[reading]bool{
+		usual:       true,
+		{text: "-"}: false,
+		{value: 6, measured: true, remark: ", slowest 24.2s"}: false,
+	} {
+		got := similarText([]armColumn{{measure{seconds: true}, []reading{usual, other}}})
+		if (got != "") != want {
+			t.Errorf("beside %+v: got %q", other, got)
+		}
 	}
 }

@@ -75,7 +75,9 @@ func (p *page) differences(c *result.Comparison) {
 func against(a, b string, c *oracle.Comparison) []part {
 	t := &grid{Head: []string{"", "<", a, b, "change", intervals, "p"}}
 	var same []string
-	for _, r := range ranked(c.Rows) {
+	significant := slices.DeleteFunc(slices.Clone(c.Rows), func(r oracle.Row) bool { return !r.Real })
+	others := slices.DeleteFunc(slices.Clone(c.Rows), func(r oracle.Row) bool { return r.Real })
+	for _, r := range slices.Concat(significant, others) {
 		if r.Test == "none" {
 			same = append(same, fullName(r.Name)+" ("+figure(r.A)+")")
 			continue

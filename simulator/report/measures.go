@@ -67,14 +67,16 @@ func measures() []measure {
 		{title: "cut-off node\nfailed after", value: partitionDetection, seconds: true, always: true},
 		detection(hostTitle, "host_detection", true),
 		detection(processTitle, "process_detection", true),
-		{title: "false positives\nin added faults", value: total("false_alarms"), tests: falseTests, added: true},
+		{title: "false positives\nin extra runs", value: total("false_alarms"), tests: falseTests, added: true},
 		{title: packetsTitle, value: level("packets_out"), tests: []string{"packets_out"}, always: true},
+		{title: "dead host\nunreachable after", value: median("host_unreachable"), seconds: true, unless: []string{hostTitle}},
 		{title: missedTitle, value: total("undetected"), tests: missedTests, unless: crashes},
 		{title: missedTitle, value: total("undetected"), tests: missedTests, unless: crashes, added: true},
 		{title: "runs that end\nin wrong views", value: runsWith("runs_not_settled"), tests: []string{"runs_not_settled"},
 			unless: slices.Concat(verdicts, crashes, []string{healedTitle, missedTitle})},
 		{title: "traffic withdrawn\nneedlessly", value: total("needless_withdrawals"), tests: []string{"needless_withdrawals"}, unless: verdicts},
-		{title: "running nodes\nsuspected", value: total("false_suspicions"), tests: []string{"false_suspicions"}, unless: verdicts},
+		// False suspicions fall to 0 under heavy loss, and refutations do not. But only the former are better or worse.
+		{title: "suspicions\nrefuted", value: total("refutations"), tests: []string{"false_suspicions"}, unless: verdicts},
 		{title: "bytes/s\nper node", value: level("wire_bytes_out"), tests: []string{"wire_bytes_out"}, unless: []string{packetsTitle}},
 		{title: "all joined\nafter", value: joinTime, seconds: true},
 	}
@@ -99,15 +101,36 @@ func runsWith(name string) func(*result.Result) (oracle.Number, bool) {
 	}
 }
 
+// timesOf falls back on the slowest crash in the table of faults if every observer was excused, as under heavy loss.
+func timesOf(r *result.Result, name string) oracle.TimeSummary {
+	t, _ := timeOf(&r.Summary, name)
+	word, isCrash := map[string]string{"host_detection": " power", "process_detection": " killed"}[name]
+	if t.Values > 0 || !isCrash {
+		return t
+	}
+	t = oracle.TimeSummary{}
+	for _, f := range r.Faults {
+		for _, row := range f.Rows {
+			if after := row.Failed.After; row.Excused && strings.Contains(f.Fault, word) {
+				t.Values += after.Count
+				t.P50.Value, t.Max = max(t.P50.Value, after.Median), max(t.Max, after.Max)
+			}
+		}
+	}
+	return t
+}
+
 func median(name string) func(*result.Result) (oracle.Number, bool) {
 	return func(r *result.Result) (oracle.Number, bool) {
-		t, _ := timeOf(&r.Summary, name)
+		t := timesOf(r, name)
 		return t.P50.Value, t.Values > 0
 	}
 }
 
-func falseRuns(r *result.Result) string {
-	runs, _ := runsWith("runs_with_false_death")(r)
+func falseRuns(r *result.Result) string { return inRuns(r, "runs_with_false_death") }
+
+func inRuns(r *result.Result, share string) string {
+	runs, _ := runsWith(share)(r)
 	if runs == 0 || len(r.Runs) == 1 {
 		return ""
 	}
@@ -117,7 +140,7 @@ func falseRuns(r *result.Result) string {
 // tail gives the largest time if it is far from the median.
 func tail(name string) func(*result.Result) string {
 	return func(r *result.Result) string {
-		if t, _ := timeOf(&r.Summary, name); t.Max > 2*t.P50.Value+1 {
+		if t := timesOf(r, name); t.Max > 2*t.P50.Value+1 {
 			return ", slowest " + span(t.Max)
 		}
 		return ""

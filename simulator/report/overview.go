@@ -70,6 +70,8 @@ func (m *measure) read(c *result.Comparison, arm int) reading {
 	switch {
 	case !ok:
 		return reading{text: "-"}
+	case m.title == healedTitle && value.Never():
+		got.text, got.remark = notByTheEnd, inRuns(r, "runs_not_settled")
 	case m.seconds:
 		got.text = span(value)
 	case m.title == packetsTitle:
@@ -146,6 +148,12 @@ func (c *armColumn) varies() bool {
 	return c.spread() >= notable || slices.ContainsFunc(c.readings, func(r reading) bool { return r.significant })
 }
 
+// similar reports whether one value can stand for all arms, without hiding a missing value or a slow tail.
+func (c *armColumn) similar() bool {
+	differs := func(r reading) bool { return !r.measured || c.seconds && r.remark != "" }
+	return !c.varies() && !slices.ContainsFunc(c.readings, differs)
+}
+
 // trend is the sign of an arm's difference from the first, or 0 if that is small and may be chance.
 func (c *armColumn) trend(arm int) int {
 	first, r := c.readings[0], c.readings[arm]
@@ -211,12 +219,12 @@ func (r reading) cell() string {
 	return r.text + r.remark + map[string]string{"good": " (better)", "bad": " (worse)"}[r.kind]
 }
 
-// similarText gives one value for each of the columns that do not vary. It is empty without any.
+// similarText gives one value for each of the similar columns. It is empty without any.
 func similarText(columns []armColumn) string {
 	var p phrases
 	for _, c := range columns {
 		_, most := c.extremes()
-		p.add(most.measured && !c.varies(), "%s %s", c.name(), most.text)
+		p.add(c.similar(), "%s %s", c.name(), most.text)
 	}
 	if len(p) == 0 {
 		return ""
@@ -237,6 +245,6 @@ func (o *overview) notes() (notes phrases) {
 			}
 		}
 	}
-	notes.add(added != nil, "Added, each with no other fault: %s.", strings.Join(added, "; "))
+	notes.add(added != nil, "Extra runs, one fault at a time: %s.", strings.Join(added, "; "))
 	return notes
 }

@@ -46,7 +46,7 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 		s.line()
 		s.checks(r)
 	}
-	s.brokenOff(r)
+	s.brokenRuns("aborted: ", r)
 	s.next(r, opts)
 	if !opts.Details {
 		return s.flush(w)
@@ -146,21 +146,15 @@ func setupText(r *result.Result) string {
 func (s *sheet) identityOf(r *result.Result, lines ...string) {
 	lines[0] = r.Scenario.Name + ": " + lines[0]
 	for _, text := range lines {
-		if text != "" {
-			s.words(0, &styleDim, text)
-		}
+		s.words(0, &styleDim, text)
 	}
 }
 
 // about says, in a few lines, what was run where.
 func about(r *result.Result) []string {
 	lines := []string{r.Engine + " engine, " + nodesText(r) + "; " + runsText(r)}
-	for _, text := range []string{changedText(r), overridesText(r), machineText(r) + ": " + tookText(r), clockText(r), pauseText(r)} {
-		if text != "" {
-			lines = append(lines, text)
-		}
-	}
-	return lines
+	lines = append(lines, changedText(r), overridesText(r), machineText(r)+": "+tookText(r), clockText(r), pauseText(r))
+	return slices.DeleteFunc(lines, func(line string) bool { return line == "" })
 }
 
 // nodesText says which nodes there were.
@@ -402,26 +396,10 @@ func worstRuns(runs []oracle.RunResult, most int) []*oracle.RunResult {
 	return worst[:min(most, len(worst))]
 }
 
-func (s *sheet) brokenOff(r *result.Result) {
-	if r.Summary.BrokenOff == 0 {
-		return
-	}
-	s.heading("Aborted runs")
-	s.brokenRuns("", r)
-}
-
-// brokenRuns lists the runs that were broken off, each line after the prefix.
+// brokenRuns says why the first aborted run ended. The headline counts them, and the JSON has every reason.
 func (s *sheet) brokenRuns(prefix string, r *result.Result) {
-	shown := 0
-	for _, run := range r.Runs {
-		if run.BrokenOff == "" {
-			continue
-		}
-		if shown++; shown > 5 {
-			s.line(fmt.Sprintf("  and %d more", r.Summary.BrokenOff-5))
-			break
-		}
-		s.words(2, nil, fmt.Sprintf("%sseed %d: %s", prefix, run.Seed, run.BrokenOff))
+	if i := slices.IndexFunc(r.Runs, func(run oracle.RunResult) bool { return run.BrokenOff != "" }); i >= 0 {
+		s.words(2, nil, fmt.Sprintf("%sseed %d: %s", prefix, r.Runs[i].Seed, r.Runs[i].BrokenOff))
 	}
 }
 

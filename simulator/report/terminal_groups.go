@@ -69,7 +69,7 @@ func (s *sheet) overview(o *overview, bar *armColumn) {
 		for _, r := range c.readings {
 			cells = append(cells, r.cell())
 		}
-		if c.varies() {
+		if !c.similar() {
 			s.words(2, nil, c.name()+", by row: "+strings.Join(cells, " | "))
 		}
 	}
@@ -180,22 +180,6 @@ func (s *sheet) arms(arms []result.Arm, opts Options) {
 		s.faults(arm.Result, true)
 		s.checks(arm.Result)
 	}
-}
-
-// ranked puts the real differences first and those that are none last.
-func ranked(rows []oracle.Row) []oracle.Row {
-	rank := func(r oracle.Row) int {
-		switch {
-		case r.Real:
-			return 0
-		case r.Test != "none":
-			return 1
-		}
-		return 2
-	}
-	rows = slices.Clone(rows)
-	slices.SortStableFunc(rows, func(x, y oracle.Row) int { return rank(x) - rank(y) })
-	return rows
 }
 
 func signed(n oracle.Number) string {
