@@ -37,7 +37,7 @@ func (s *Settings) Notes() []Problem {
 			add("cluster.seeds", "%s", note)
 		}
 	}
-	if allowed := byKey["dns.allowed"]; listensBeyondLoopback(s.DNS.Address) && allowed.Get(s) == allowed.Default {
+	if allowed, _ := Lookup("dns.allowed"); listensBeyondLoopback(s.DNS.Address) && allowed.Get(s) == allowed.Default {
 		add("dns.address", "%s is open to other hosts, but their queries are refused: set dns.allowed to their networks",
 			s.DNS.Address)
 	}

@@ -216,19 +216,12 @@ func bySection(list []Setting) []Setting {
 	return grouped
 }
 
-// byKey indexes table.
-var byKey = func() map[string]Setting {
-	m := make(map[string]Setting, len(table))
-	for _, d := range table {
-		m[d.Key] = d
-	}
-	return m
-}()
-
 // Lookup returns the setting with that key.
 func Lookup(key string) (Setting, bool) {
-	d, ok := byKey[key]
-	return d, ok
+	if i := slices.IndexFunc(table, func(d Setting) bool { return d.Key == key }); i >= 0 {
+		return table[i], true
+	}
+	return Setting{}, false
 }
 
 func unknownKey(key string) error {
