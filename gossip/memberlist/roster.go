@@ -11,6 +11,7 @@ import (
 
 	upstream "github.com/hashicorp/memberlist"
 
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim"
 	"heartbeat/membership"
 )
@@ -109,10 +110,7 @@ func (r *roster) enqueue(name string, m *member) {
 	if !m.queued {
 		m.queued, r.pending = true, append(r.pending, name)
 	}
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(r.wake)
 }
 
 // changed and reachabilityChanged run under the detector's lock, so they leave the delivery to run.

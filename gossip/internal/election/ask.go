@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/election/lead"
 )
 
@@ -39,10 +40,7 @@ func (q *question) hear(from string, l *lead.Letter) {
 	if l.Standing.ID != 0 && rank > q.rank {
 		q.answers, q.rank = l.Answers, rank
 	}
-	select {
-	case q.more <- struct{}{}:
-	default:
-	}
+	wait.Signal(q.more)
 }
 
 const waitsForDisk = "it is reachable, but is waiting for its disk"

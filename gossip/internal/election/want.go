@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/election/lead"
 )
 
@@ -216,14 +217,7 @@ func (k *Manager) drop(w *Want) {
 
 func (w *Want) end() {
 	w.ended = true
-	w.signal()
-}
-
-func (w *Want) signal() {
-	select {
-	case w.more <- struct{}{}:
-	default:
-	}
+	wait.Signal(w.more)
 }
 
 // tell queues an event.
@@ -233,7 +227,7 @@ func (w *Want) tell(ev Event) {
 	} else {
 		w.events = append(w.events, ev)
 	}
-	w.signal()
+	wait.Signal(w.more)
 }
 
 // tickWants sends all claims that are due, in as few messages as possible, and returns when the next ones are due.

@@ -31,10 +31,7 @@ func (m *Monitor) newSeries(member string) (s *series, done func()) {
 		if asked && s.rtts[seq] == link.Lost {
 			s.rtts[seq] = time.Since(s.sent[seq])
 			answer()
-			select {
-			case s.arrived <- struct{}{}:
-			default:
-			}
+			wait.Signal(s.arrived)
 		}
 	})
 	return s, done

@@ -182,10 +182,7 @@ func (m *Monitor) pingTCP(ctx context.Context, member membership.Member, timeout
 	for time.Now().Before(deadline) && ctx.Err() == nil {
 		m.host.Go(func(ctx context.Context) {
 			if m.host.PingTCP(ctx, member, time.Until(deadline)) {
-				select {
-				case works <- struct{}{}:
-				default:
-				}
+				wait.Signal(works)
 			}
 		})
 		if !wait.Unless(ctx, works, min(grace, timeout/4, time.Until(deadline))) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/sessions/journal"
 	"heartbeat/gossip/internal/sessions/session"
 )
@@ -140,10 +141,7 @@ func (s *store) schedule() {
 	if s == nil {
 		return
 	}
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(s.wake)
 }
 
 func (s *store) run() {

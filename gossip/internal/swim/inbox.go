@@ -3,6 +3,7 @@ package swim
 import (
 	"sync"
 
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/membership"
 )
 
@@ -30,7 +31,7 @@ func (b *inbox) Put(in membership.Input) {
 		b.waiting = append(b.waiting, in)
 	}
 	b.mu.Unlock()
-	b.signal()
+	wait.Signal(b.Wake)
 }
 
 // Close drops all later inputs. memberlist's suspicion timers can fire after its shutdown.
@@ -52,16 +53,9 @@ func (b *inbox) Offer(in membership.Input) bool {
 	}
 	b.mu.Unlock()
 	if !full {
-		b.signal()
+		wait.Signal(b.Wake)
 	}
 	return !full
-}
-
-func (b *inbox) signal() {
-	select {
-	case b.Wake <- struct{}{}:
-	default:
-	}
 }
 
 // Take returns everything that waits, in order.

@@ -46,10 +46,7 @@ type reachability struct {
 }
 
 func (r *reachability) request() {
-	select {
-	case r.doubt <- struct{}{}:
-	default:
-	}
+	wait.Signal(r.doubt)
 }
 
 // Met records an address at which a peer was reached.

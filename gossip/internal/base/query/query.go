@@ -78,10 +78,7 @@ func (c *Client[M]) Deliver(id uint64, from string, response M, size int) bool {
 		return true
 	}
 	q.responses[from], q.bytes = response, q.bytes+size
-	select {
-	case q.arrived <- struct{}{}:
-	default:
-	}
+	wait.Signal(q.arrived)
 	return true
 }
 

@@ -1,4 +1,4 @@
-// Package wait provides sleeps that a context can cancel, and a worker whose goroutine starts on first use.
+// Package wait provides sleeps that a context can cancel, wake-ups, and a worker whose goroutine starts on first use.
 package wait
 
 import (
@@ -20,4 +20,12 @@ func Unless(ctx context.Context, c <-chan struct{}, d time.Duration) bool {
 	case <-ctx.Done():
 	}
 	return false
+}
+
+// Signal wakes the receiver of c without blocking. If c is full, a wake-up is already pending.
+func Signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }

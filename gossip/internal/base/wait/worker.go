@@ -34,10 +34,7 @@ func (w *Worker) WakeUp() bool {
 		w.stopped()
 		return false
 	}
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	Signal(w.wake)
 	return true
 }
 

@@ -161,10 +161,7 @@ func (h *Healer) Seeds() []string {
 
 // Failed records that a member has failed, which ends the long pauses of a healthy cluster. It does not block.
 func (h *Healer) Failed() {
-	select {
-	case h.failure <- struct{}{}:
-	default:
-	}
+	wait.Signal(h.failure)
 }
 
 // Run tries failed members and seeds again until the node leaves or ctx ends.

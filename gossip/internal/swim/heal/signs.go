@@ -61,10 +61,7 @@ func (h *Healer) notice(note func(*signs) (isNew bool)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if note(&h.signs) {
-		select {
-		case h.wake <- struct{}{}:
-		default:
-		}
+		wait.Signal(h.wake)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"heartbeat/gossip/internal/base/health"
 	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/membership"
 )
@@ -73,10 +74,7 @@ func (c *Contact) DisableCheck() { c.disabled = true }
 // Answered notes that a member answered a ping, by a packet or by a stream.
 func (c *Contact) Answered() {
 	if c.endsLull(&c.answered) {
-		select {
-		case c.again <- struct{}{}:
-		default:
-		}
+		wait.Signal(c.again)
 	}
 }
 

@@ -31,7 +31,7 @@ const maxWatchBackoff = 64
 // accepts such connections.
 func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) bool) {
 	predecessorGone := make(chan struct{}, 1)
-	w.SetWatchEnded(func() { signal(predecessorGone) })
+	w.SetWatchEnded(func() { wait.Signal(predecessorGone) })
 	var watched membership.Member
 	stop := func() {}
 	defer func() { stop() }()
@@ -72,14 +72,7 @@ func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) b
 // ViewChanged makes Watch look for a new successor. It does not block.
 func (r *Ring) ViewChanged() {
 	if r != nil {
-		signal(r.changed)
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		wait.Signal(r.changed)
 	}
 }
 
