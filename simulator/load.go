@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -48,9 +49,7 @@ network: {latency: 1ms, jitter: 500us}
 // When ctx ends early the result has the sizes that are done and is marked as
 // partial, and the error is nil.
 func LoadCurve(ctx context.Context, nodes []int, opts LoadOptions) (*result.LoadCurve, error) {
-	if opts.Duration == 0 {
-		opts.Duration = 2 * time.Minute
-	}
+	opts.Duration = cmp.Or(opts.Duration, 2*time.Minute)
 	if opts.Accuracy == (oracle.Accuracy{}) {
 		opts.Accuracy = DefaultAccuracy
 	}

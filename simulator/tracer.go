@@ -70,11 +70,7 @@ func (t *tracer) acted(a scenario.Action) {
 
 // concerned are the nodes that a fault is about; none means all.
 func concerned(f *scenario.Fault) []int {
-	nodes := append([]int(nil), f.Nodes...)
-	for _, part := range f.Parts {
-		nodes = append(nodes, part...)
-	}
-	return append(append(append(nodes, f.Via...), f.From...), f.To...)
+	return slices.Concat(f.Nodes, slices.Concat(f.Parts...), f.Via, f.From, f.To)
 }
 
 func (t *tracer) observed(at time.Duration, observer int, c membership.Change, falsePositive bool) {

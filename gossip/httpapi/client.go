@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"mime"
 	"net"
 	"net/http"
@@ -259,9 +260,7 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	if err != nil {
 		return nil, fmt.Errorf("cannot build the request: %w", err)
 	}
-	for name, values := range header {
-		req.Header[name] = values
-	}
+	maps.Copy(req.Header, header)
 	if in != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
@@ -341,10 +340,7 @@ type APIError struct {
 
 // Error returns Detail, or Title if there is none. It omits Hint.
 func (e *APIError) Error() string {
-	if e.Detail == "" {
-		return e.Title
-	}
-	return e.Detail
+	return cmp.Or(e.Detail, e.Title)
 }
 
 // Is makes errors.Is work with ErrNotAuthorised, ErrNoSuchMember and

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,24 +57,12 @@ type Config struct {
 }
 
 func (c *Config) setDefaults() {
-	if c.Bind == "" {
-		c.Bind = "0.0.0.0"
-	}
-	if c.MaxStreams == 0 {
-		c.MaxStreams = 1024
-	}
-	if c.MaxStreamBytes == 0 {
-		c.MaxStreamBytes = 64 << 20
-	}
-	if c.StreamTimeout == 0 {
-		c.StreamTimeout = 30 * time.Second
-	}
-	if c.MaxMembers == 0 {
-		c.MaxMembers = 16384
-	}
-	if c.MaxUserState == 0 {
-		c.MaxUserState = 4 << 20
-	}
+	c.Bind = cmp.Or(c.Bind, "0.0.0.0")
+	c.MaxStreams = cmp.Or(c.MaxStreams, 1024)
+	c.MaxStreamBytes = cmp.Or(c.MaxStreamBytes, 64<<20)
+	c.StreamTimeout = cmp.Or(c.StreamTimeout, 30*time.Second)
+	c.MaxMembers = cmp.Or(c.MaxMembers, 16384)
+	c.MaxUserState = cmp.Or(c.MaxUserState, 4<<20)
 }
 
 // The upper bounds keep sums of them far from overflow and under what memberlist itself refuses.

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 )
 
@@ -67,15 +68,7 @@ func (o *opener) ciphers(keys [][]byte) []keyCipher {
 }
 
 func sameKeys(known []keyCipher, keys [][]byte) bool {
-	if len(known) != len(keys) {
-		return false
-	}
-	for i := range known {
-		if !bytes.Equal(known[i].key, keys[i]) {
-			return false
-		}
-	}
-	return true
+	return slices.EqualFunc(known, keys, func(c keyCipher, key []byte) bool { return bytes.Equal(c.key, key) })
 }
 
 // open decrypts sealed into dst[:0], which should have room for all of sealed, with whichever of keys fits.

@@ -2,6 +2,7 @@ package kernelfault
 
 import (
 	"container/heap"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"time"
@@ -74,11 +75,7 @@ func (h *holder) set(faults []*standing) {
 			h.faults[p] = append(h.faults[p], s)
 		}
 	}
-	for l := range h.free {
-		if !current[l.fault] {
-			delete(h.free, l)
-		}
-	}
+	maps.DeleteFunc(h.free, func(l line, _ time.Time) bool { return !current[l.fault] })
 }
 
 // add takes a packet in, and returns false when it is to be dropped because too
@@ -131,11 +128,7 @@ func (h *holder) remember(f flow, due, now time.Time) {
 	if len(h.last) <= 2*len(h.held)+64 {
 		return
 	}
-	for f, due := range h.last {
-		if due.Before(now) {
-			delete(h.last, f)
-		}
-	}
+	maps.DeleteFunc(h.last, func(_ flow, due time.Time) bool { return due.Before(now) })
 }
 
 // due returns the packets whose time has come, in order, and when the next one

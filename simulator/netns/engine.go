@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 	"time"
 
@@ -80,9 +81,7 @@ func environment(sc *scenario.Scenario) []string {
 		"log.format":   "console",
 		"services.dir": "", // those of this machine do not run in the namespaces
 	}
-	for key, value := range sc.Cluster.AgentSettings() {
-		settings[key] = value
-	}
+	maps.Copy(settings, sc.Cluster.AgentSettings())
 	env := []string{"GOMAXPROCS=1", "GOMEMLIMIT=64MiB"}
 	for key, value := range settings {
 		env = append(env, variable(key)+"="+value)

@@ -2,6 +2,7 @@ package netns
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,9 +32,7 @@ type home struct {
 
 // newHome removes what dead runs have left below dir and makes a home there.
 func newHome(dir string, log zerolog.Logger) (*home, error) {
-	if dir == "" {
-		dir = os.TempDir()
-	}
+	dir = cmp.Or(dir, os.TempDir())
 	if err := sweep(dir, log); err != nil {
 		return nil, err
 	}

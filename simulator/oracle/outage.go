@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -175,8 +176,5 @@ func (d declarations) result() (rows []string) {
 }
 
 func briefOutage(plan *scenario.Plan) time.Duration {
-	if plan.BriefOutage == 0 {
-		return scenario.DefaultBriefOutage
-	}
-	return plan.BriefOutage
+	return cmp.Or(plan.BriefOutage, scenario.DefaultBriefOutage)
 }

@@ -3,6 +3,7 @@ package stats
 import (
 	"math"
 	"slices"
+	"sort"
 )
 
 // Interval is a range that holds the true value with at least the confidence asked for. Either end may be
@@ -123,16 +124,7 @@ func quantileRanks(n int, p, level float64) (low, high int) {
 // lastTrue returns the last number of 1..n for which a condition holds that holds up to some number and not
 // after it; 0 when there is none.
 func lastTrue(n int, holds func(int) bool) int {
-	low, high := 0, n
-	for low < high {
-		middle := (low + high + 1) / 2
-		if holds(middle) {
-			low = middle
-		} else {
-			high = middle - 1
-		}
-	}
-	return low
+	return sort.Search(n, func(i int) bool { return !holds(i + 1) })
 }
 
 // between returns the interval between two ranks of sorted values.

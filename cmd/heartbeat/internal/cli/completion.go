@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -242,10 +243,7 @@ func (a *app) askedNames(ctx context.Context, inv *invocation) []string {
 			if err != nil {
 				return err
 			}
-			for k := range tags {
-				names = append(names, k)
-			}
-			slices.Sort(names)
+			names = slices.Sorted(maps.Keys(tags))
 		}
 		return nil
 	}

@@ -3,6 +3,7 @@
 package task
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,10 +44,7 @@ func (t Task) IsLead() bool { return t.Kind == VirtualIP || t.Kind == Leader || 
 
 // Reason says why the host cannot do the work; empty if it can.
 func (t Task) Reason() string {
-	if t.Failure != "" {
-		return t.Failure
-	}
-	return t.Blocked
+	return cmp.Or(t.Failure, t.Blocked)
 }
 
 // Host is a task on one host.

@@ -187,11 +187,7 @@ func (p *plan) leaveAlone(now time.Time, seed string, held int) {
 
 // muteFor backs off from a seed so that the whole cluster tries it once in that many intervals.
 func (p *plan) muteFor(now time.Time, seed string, intervals, held int) {
-	for s, until := range p.mute {
-		if now.After(until) {
-			delete(p.mute, s)
-		}
-	}
+	maps.DeleteFunc(p.mute, func(_ string, until time.Time) bool { return now.After(until) })
 	rest := float64(intervals) * float64(p.every) * float64(max(held, 1))
 	p.mute[seed] = now.Add(time.Duration(min(rest, float64(longestRest))))
 }
