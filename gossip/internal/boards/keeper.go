@@ -209,9 +209,6 @@ func (k *Replicator) OnChange(f func()) {
 	k.listeners = append(k.listeners, f)
 }
 
-// Running says whether anybody has ever posted anything, as far as this node knows.
-func (k *Replicator) Running() bool { return k.worker.Running() }
-
 // Hear takes a message about boards of that many bytes. It is called by the engine, and waits for nothing.
 func (k *Replicator) Hear(msg wire.Message, size int) {
 	if ask, ok := msg.(*wire.AskBoards); ok && len(ask.Have) == 0 && !k.worker.Running() {

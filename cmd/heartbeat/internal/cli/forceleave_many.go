@@ -93,7 +93,7 @@ func (a *app) forceLeaveMany(c *cli.Context, api *httpapi.Client) error {
 		for _, name := range names {
 			list.WriteString(clean(name) + "\n")
 		}
-		a.note("dry run: %s would be %s", countMembers(len(names)), outcome)
+		a.note("dry run: %s would be %s", plural(len(names), "member"), outcome)
 		return a.print(list.String())
 	}
 	done := 0
@@ -105,15 +105,8 @@ func (a *app) forceLeaveMany(c *cli.Context, api *httpapi.Client) error {
 		case refused && p.Type == httpapi.ProblemNotFailed, errors.Is(err, httpapi.ErrNoSuchMember):
 			a.note("skipped %s, which has changed meanwhile", clean(name))
 		default:
-			return fmt.Errorf("stopped after %d of %s; repeat the command: %w", done, countMembers(len(names)), err)
+			return fmt.Errorf("stopped after %d of %s; repeat the command: %w", done, plural(len(names), "member"), err)
 		}
 	}
-	return a.print(countMembers(done) + " " + outcome + "\n")
-}
-
-func countMembers(n int) string {
-	if n == 1 {
-		return "1 member"
-	}
-	return fmt.Sprintf("%d members", n)
+	return a.print(plural(done, "member") + " " + outcome + "\n")
 }
