@@ -25,6 +25,10 @@ type zone struct {
 	result func(*Probed)  // edits the result of a probe of the zone, which is silence with answering controls
 	probes []Probe        // in progress
 
+	zoneCounts
+}
+
+type zoneCounts struct {
 	begun, sends, messages, evicted, restored, largestStep int
 }
 
