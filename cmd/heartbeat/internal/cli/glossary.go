@@ -5,6 +5,8 @@ const glossaryTopic = `Membership
   agent          the heartbeat process on a host; to the others it is a member
   seed           the address of any member, used to join the cluster
   view           one node's list of members, each alive, suspect, failed or left
+  indirect probe a ping that another member, the relay, sends on a node's behalf
+  dissemination  the spreading of joins, suspicions and refutations by gossip
   accusation     a report that a member answered no probe, or that its host
                  refused a packet; the member is suspect from then on
   refutation     an accused member's proof that it lives: a higher incarnation
@@ -20,7 +22,8 @@ const glossaryTopic = `Membership
                  stays failed until nobody has accused it for a while
   roll, round    in a mass failure, the gossiped list of the members that are
                  present, and one period in which it is collected
-  roll call      a probe of all members by a node that gets few answers
+  isolation check
+                 a probe of all members by a node that gets few answers
   condition      a node's opinion of itself: connected, degraded (slow), in a
                  minority, or isolated
   healing        probing failed members and seeds to end a partition
@@ -61,6 +64,8 @@ Client sessions
 Monitoring
   problem        a line of heartbeat status: critical, warning or advice
   incident       one fault between groups of members, from its start to its end
+  observer       the node that tests links for an incident; in the command
+                 observers, a witness; in the simulator, any node with a view
 
 Simulator
   scenario       a file with a cluster, a timeline of faults and expectations
