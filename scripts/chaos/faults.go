@@ -43,12 +43,15 @@ var commonFaults = []fault{
 			powerOn[i] = h.shutDown()
 		}
 		all(powerOn[:last])()
-		// The last host may have stayed, so the others await their readmission until the operator says otherwise.
-		poll(time.Minute, func() bool {
-			failed, _ := hosts[0].run(hosts[0].program, "members", "--state", "failed", "-o", "names")
-			return slices.Contains(strings.Split(failed, "\n"), hosts[last].name)
-		})
-		c.operate(hosts[0], "force-leave", hosts[last].name)
+		listedAs := func(state string) bool {
+			names, _ := hosts[0].run(hosts[0].program, "members", "--state", state, "-o", "names")
+			return slices.Contains(strings.Split(names, "\n"), hosts[last].name)
+		}
+		// Unless the others heard it leave, the last host may have stayed. They then wait for the operator's word.
+		poll(time.Minute, func() bool { return listedAs("failed") || listedAs("left") })
+		if !listedAs("left") {
+			c.operate(hosts[0], "force-leave", hosts[last].name)
+		}
 		return hosts[last].name + " stays down until healing", powerOn[last]
 	}},
 	{"kill-agent", terminateAgent(syscall.SIGKILL)},

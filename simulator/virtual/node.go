@@ -273,7 +273,11 @@ func (n *node) leave() {
 		switch g := g.(type) { // when nobody hears it the oracle sees the consequence
 		case *gossip.Node:
 			n.giveBack(ctx, g)
+			before, counted := g.View(), !g.AwaitsReadmission()
 			_ = g.Leave(ctx)
+			if counted && n.restarts {
+				n.saved.leaves.Store(new(gossip.LeavesAround(before, g.View())))
+			}
 		case *upstream.Node:
 			_ = g.Leave(leaveTimeout)
 		}

@@ -3,6 +3,7 @@ package virtual
 import (
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip"
@@ -18,6 +19,8 @@ type saved struct {
 	// returning holds from a leave until the readmission, and unaware names the members that had failed before it.
 	returning bool
 	unaware   []string
+	// leaves is set when the leave has ended, which the next start does not wait for.
+	leaves atomic.Pointer[map[string]time.Duration]
 }
 
 // update takes the view of a node that stops. Members that it has not met since its start stay.
@@ -40,6 +43,7 @@ func (s *saved) update(g *gossip.Node, leaving bool) {
 		return
 	}
 	s.returning, s.unaware = leaving, nil
+	s.leaves.Store(new(map[string]time.Duration))
 	for _, m := range s.members {
 		if m.State == membership.Failed {
 			s.unaware = append(s.unaware, m.Name)
@@ -56,6 +60,7 @@ func (s *saved) restore(g *gossip.Node) []membership.Member {
 	g.ExpectStableView(s.stable)
 	g.ExpectDepartures(s.departures)
 	if s.returning {
+		g.ExpectLeaves(*s.leaves.Load())
 		g.ExpectReadmission(s.unaware)
 	}
 	known := slices.DeleteFunc(slices.Clone(s.members), func(m membership.Member) bool { return m.State == membership.Left })
