@@ -28,7 +28,7 @@ func TestSamplesOfReleases(t *testing.T) {
 	} {
 		releases := []string{"0.4.0", "0.6.0", "0.7.0"}
 		if file == snapshotName {
-			releases = append(releases, "0.6.0/pruned")
+			releases = append(releases, "0.6.0/pruned", "0.8.0")
 		}
 		for _, release := range releases {
 			data, err := os.ReadFile("../test/promises/testdata/old/" + release + "/" + file)
