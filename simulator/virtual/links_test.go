@@ -229,6 +229,7 @@ func TestLinkConclusions(t *testing.T) {
 
 // Faults beyond the six above, and failures that must not be blamed on the network.
 func TestLinksTellFaultsApart(t *testing.T) {
+	testtier.System(t)
 	for _, c := range []struct {
 		fault, want string
 		passive     bool

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/simulator/testtier"
 )
 
 // largeRequest returns as many claims as a message holds, with long names.
@@ -94,6 +95,7 @@ func TestLargeEntriesCauseEarlySnapshots(t *testing.T) {
 
 // Releases up to 0.5.0 had no limit on the backlog.
 func TestVoterWithAFullFileRecovers(t *testing.T) {
+	testtier.System(t)
 	q, v := twoOfThree(t)
 	q.grants("before")
 	fits := func() bool { return q.save("n1", v.encode()) == nil }

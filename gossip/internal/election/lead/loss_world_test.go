@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // totalLoss is how the voters n1 to n3 are lost and bootstrapped again, while n4 holds a long lease behind a partition.
@@ -109,6 +111,7 @@ func wrongAfterATotalLoss(*testing.T) string {
 }
 
 func TestBootstrapAfterATotalLoss(t *testing.T) {
+	testtier.System(t)
 	if wrong := wrongAfterATotalLoss(t); wrong != "" {
 		t.Error(wrong)
 	}

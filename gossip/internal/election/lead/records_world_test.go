@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
+	"heartbeat/simulator/testtier"
 )
 
 // ledger is what the leaders of lead 0 were told about its record.
@@ -123,6 +124,7 @@ func TestFenceBacklogIsBounded(t *testing.T) {
 }
 
 func TestRecordsAndOwnLeasesAmongFaults(t *testing.T) {
+	testtier.System(t)
 	c := rough(3)
 	c.extended = true
 	check := func(seed uint64, w *world) {
