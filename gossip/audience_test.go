@@ -16,6 +16,7 @@ import (
 	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
+	"heartbeat/simulator/testtier"
 )
 
 // otherProgram is a program that gossips by memberlist itself, and what it hears that is not its own.
@@ -111,6 +112,7 @@ func startOther(t *testing.T, name string, port int, edit func(*otherProgram, *m
 // When another program has the address of a failed member, such as a Serf agent with its default settings beside ours, neither gets into the
 // other's cluster, and it is left alone.
 func TestWhoeverHasTheAddressOfAFailedMemberIsNotDrawnIn(t *testing.T) {
+	testtier.System(t)
 	for _, tc := range []struct {
 		name     string
 		payload  []byte

@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/simulator/testtier"
 )
 
 // n2 leads and n3 waits. Each case ends n2's tenure in another way, and n5, which takes no part, reports why.
 func TestLeaderChangesHaveACause(t *testing.T) {
+	testtier.System(t)
 	for how, want := range map[string]string{
 		"release": "n2 ended released, n3 acquired released",
 		"move":    "n2 ended moved, n3 acquired moved",

@@ -234,6 +234,7 @@ func TestNodeRestartsWithoutUDP(t *testing.T) {
 }
 
 func TestMembershipChangesSpreadWithoutUDP(t *testing.T) {
+	testtier.System(t)
 	for name, blocked := range map[string]func(from, to int) bool{
 		"anywhere": everywhere, "to one node": func(_, to int) bool { return to == 2 },
 	} {

@@ -11,6 +11,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // machines are five nodes, each with a server at its address, and a network that can be cut.
@@ -155,6 +156,7 @@ func TestANodeThatIsCutOffAsksForItself(t *testing.T) {
 
 // TestTrafficWithoutGossip has a node hear no other for ten minutes, and reach their servers all the same: it keeps each for as long as that answers.
 func TestTrafficWithoutGossip(t *testing.T) {
+	testtier.System(t)
 	onMachines(t, func(t *testing.T, m *machines) {
 		m.see("at the beginning", time.Second, "n1 n2 n3 n4 n5")
 		m.cutFrom(0, gossip.DefaultPort)

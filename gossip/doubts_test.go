@@ -8,9 +8,11 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 func TestNewNodeIsIncompleteWhileItsSeedsDisagree(t *testing.T) {
+	testtier.System(t)
 	for _, tt := range []struct {
 		name    string
 		deadFor time.Duration

@@ -60,6 +60,7 @@ func TestSplitHealsWithoutRefutations(t *testing.T) {
 }
 
 func TestHealingRevivesNoDeadMember(t *testing.T) {
+	testtier.System(t)
 	withZone(t, nil, func(t *testing.T, f *fleet, zone []*gossiptest.Host) {
 		f.net.Partition(zone...)
 		time.Sleep(30 * time.Second)

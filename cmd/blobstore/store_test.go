@@ -105,6 +105,7 @@ func TestMinorityNeitherWritesNorCopies(t *testing.T) {
 }
 
 func TestMaintenance(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	runCluster(t, 1, 20, func(c *cluster) {
 		c.expect(8, "POST", "/drain", nil, 400, "for=10m")
@@ -123,6 +124,7 @@ func TestMaintenance(t *testing.T) {
 }
 
 func TestConcurrentDecommissionsLeaveEnoughNodes(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	runCluster(t, 1, 5, func(c *cluster) {
 		for _, i := range c.running() {
@@ -135,6 +137,7 @@ func TestConcurrentDecommissionsLeaveEnoughNodes(t *testing.T) {
 }
 
 func TestDecommissionWaitsForAllOwners(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	runCluster(t, 1, 20, func(c *cluster) {
 		hash := c.acked[0]

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/memberlist"
+	"heartbeat/simulator/testtier"
 )
 
 var compare = flag.String("compare", "", "print the comparison with upstream for these `NODES:SEEDS,...`")
@@ -191,6 +192,7 @@ func TestAPowerLossIsNoticedAsSoonAsByAPlainMember(t *testing.T) {
 
 // The kernel repeats a SYN for seconds, so an exchange that began before the verdict can connect to the stranger.
 func TestAPendingExchangeDoesNotReachAStranger(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	for seed := range uint64(10) {
 		simulate(t, seed, ours, func(t *testing.T, c *cluster) {

@@ -3,11 +3,14 @@ package memberlist_test
 import (
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // A node that was cut off returns with dead messages about healthy members. A receiver that lists only one other member
 // has no witness to ask, and must probe that member itself.
 func TestStaleDeadMessagesRemoveNoHealthyMember(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	t.Run("on the larger side", func(t *testing.T) {
 		for seed := range uint64(40) {

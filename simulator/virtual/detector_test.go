@@ -190,6 +190,7 @@ func TestBriefOutageIsUnreachableButNotFailed(t *testing.T) {
 }
 
 func TestOnlyTheDeadHostFailsWhenOnlyTCPPasses(t *testing.T) {
+	testtier.System(t)
 	for seed := range uint64(3) {
 		onLANCluster(t, 5, seed, 35*time.Second, func(c *lanCluster) error {
 			c.cut(func(_, _ int, proto fabric.Proto) bool { return proto == fabric.UDP })
@@ -300,6 +301,7 @@ func TestHangAfterARefutationIsNotMuchLater(t *testing.T) {
 
 // memberlist's refutations travel by UDP, so it declares a member failed that has just answered over TCP.
 func TestTwoNodesWithOnlyTCPKeepEachOther(t *testing.T) {
+	testtier.System(t)
 	wrong := 0
 	for seed := range uint64(10) {
 		onLANCluster(t, 2, seed, 35*time.Second, func(c *lanCluster) error {

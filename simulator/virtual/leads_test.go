@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"heartbeat/simulator/engine"
+	"heartbeat/simulator/testtier"
 )
 
 // belief is what a node has come to believe of a lead.
@@ -54,6 +55,7 @@ func TestNobodyDecidesAboutLeads(t *testing.T) {
 
 // What the format allows at the most and at the least, nodes take.
 func TestBoundsOfLeadsAreThoseOfNodes(t *testing.T) {
+	testtier.System(t)
 	for voters, lease := range map[string]string{"n1": "3s", "n1..n5": "10m"} {
 		n, err := playYAML(t, 1, "version: 1\nname: test\ncluster: {nodes: 5, leads: {voters: "+voters+", candidates: {db: n2}, lease: "+lease+"}}\nduration: 5s\n")
 		if err != nil || len(n.held) != 1 {

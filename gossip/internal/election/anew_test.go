@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/election/lead"
+	"heartbeat/simulator/testtier"
 )
 
 // Whoever is cut off from all voters knows of them by their boards, and founds no second group beside theirs.
@@ -124,6 +125,7 @@ func TestVotersOfALoneHostGiveWay(t *testing.T) {
 }
 
 func TestBootstrapWaitsOutForgottenLeases(t *testing.T) {
+	testtier.System(t)
 	const long = 5 * time.Minute
 	for _, tc := range []struct {
 		name     string

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/election/lead"
+	"heartbeat/simulator/testtier"
 )
 
 const shortLease = 3 * time.Second
@@ -233,6 +234,7 @@ func TestNothingMovesIfAllLinksAreSlow(t *testing.T) {
 
 // Each combination of cut links in which the holder and two voters still reach each other.
 func TestEveryPartitionWithAConnectedMajority(t *testing.T) {
+	testtier.System(t)
 	for _, outsider := range []string{"leader", "follower"} {
 		for cuts := range 8 {
 			synctest.Test(t, func(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // Half of n3's sessions are closed around its restart, while a replica is a member but exchanges no messages.
@@ -124,6 +126,7 @@ var restartSeeds = flag.Uint64("restart-seeds", 20, "random seeds of TestRestart
 // An owner opens and closes sessions and restarts, once at most without its disk, while a cut moves between its
 // replicas.
 func TestRestartsBesideACutLink(t *testing.T) {
+	testtier.System(t)
 	for seed := range *restartSeeds {
 		synctest.Test(t, func(t *testing.T) {
 			random, c := rand.New(rand.NewPCG(seed, 0)), newClusterWith(3, testConfig, t.TempDir())

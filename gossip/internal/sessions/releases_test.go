@@ -18,6 +18,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/internal/sessions/session"
+	"heartbeat/simulator/testtier"
 )
 
 // claim takes the releases that are due now.
@@ -50,6 +51,7 @@ func (n *node) problems() (codes []string) {
 // Nodes crash alone or all together, one at a time loses its disk, and one never returns. Whatever had a second to
 // become durable is released, and nothing that was closed is.
 func TestReleasesSurviveAnyCrashes(t *testing.T) {
+	testtier.System(t)
 	for seed := range uint64(4) {
 		dir := t.TempDir()
 		synctest.Test(t, func(t *testing.T) {

@@ -104,6 +104,7 @@ traefik.http.services.APP.loadbalancer.sticky.cookie.name=APP_session
 traefik.http.services.APP.loadbalancer.passhostheader=true`
 
 func TestCapacity(t *testing.T) {
+	testtier.System(t)
 	for _, c := range []struct{ tags, services, want int }{{1, 1000, MaxInstances}, {4, 1000, 256}, {16, 1, 256}, {16, 1000, 200}} {
 		var l Layout
 		posted, size := map[string]Body{}, 0
