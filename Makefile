@@ -43,7 +43,8 @@ build: agent simulator licenses ## build bin/heartbeat, and bin/heartbeat-simula
 
 .PHONY: agent
 agent: ## build only the static binary bin/heartbeat
-	$(GO_BUILD) -o $(BIN) ./cmd/heartbeat
+	@echo "building $(BIN)"
+	@$(GO_BUILD) -o $(BIN) ./cmd/heartbeat
 
 # $(call SIMULATOR_BUILD,DIR,ENVIRONMENT) builds the simulator on an edited Go runtime, which must never run an agent.
 # If the edits do not fit this Go version, there is no such executable and `heartbeat simulate` works without it.
@@ -54,7 +55,8 @@ SIMULATOR_BUILD = $(GO_ENV) $(GO) build -o bin/overlay/overlay ./simulator/cmd/o
 
 .PHONY: simulator
 simulator:
-	$(call SIMULATOR_BUILD,$(patsubst %/,%,$(dir $(BIN))))
+	@echo "building $(dir $(BIN))heartbeat-simulator"
+	@$(call SIMULATOR_BUILD,$(patsubst %/,%,$(dir $(BIN))))
 
 .PHONY: licenses
 licenses:

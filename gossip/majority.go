@@ -47,6 +47,9 @@ func (n *Node) viewIsCurrent() bool {
 // confirmMajority is viewIsCurrent that a majority of answers also satisfies. A member that always answers late stays
 // alive, and would otherwise hold up every release of sessions.
 func (n *Node) confirmMajority() bool {
+	if n.joins.MayLackMembers() {
+		return false
+	}
 	answering, confirmed := n.probeSample()
 	if !confirmed {
 		n.detector.Read(func(c *membership.Core) { confirmed = c.MajorityWith(answering) })

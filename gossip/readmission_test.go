@@ -354,3 +354,24 @@ func TestTieEndsWhenAYoungClusterBecomesStable(t *testing.T) {
 		r.awaitDeciding(15*time.Second, 1, 2)
 	})
 }
+
+// The new host has never heard of the two members beyond the partition, but can get copies of their sessions.
+func TestNewHostBesideAWaitingMemberReleasesNothing(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 3, time.Minute)
+		r.stop(2)
+		r.cut(0, 1)
+		r.run(2)
+		newcomer := r.start("n4", hostAddr(3), false)
+		r.all, r.nodes = append(r.all, newcomer), append(r.nodes, newcomer)
+		r.cut(0, 1)
+		if _, err := newcomer.Join(t.Context(), []string{hostAddr(2)}); err != nil {
+			t.Fatal(err)
+		}
+		for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(time.Second) {
+			if slices.Contains(r.deciding(), 3) && gossip.ConfirmMajority(newcomer) {
+				t.Fatalf("the new host would release sessions after %v", time.Since(began))
+			}
+		}
+	})
+}

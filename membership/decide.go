@@ -11,7 +11,7 @@ import "heartbeat/membership/internal/reason"
 //
 // A refutation ends the suspicion at any step (refutation.go). The exceptions come last: a node that is cut off
 // (rule 10), a member that loses most packets (rule 11) and a mass failure (rule 14). No function here that returns a
-// bool changes any state.
+// bool changes any state. A suspect is held back if memberlist already reports it dead (rule 9, heldback.go).
 
 // reviewSuspect runs after new evidence against a suspect, and when its timer is due.
 func (c *Core) reviewSuspect(r *row, due bool) {
@@ -32,14 +32,14 @@ func (c *Core) reviewSuspect(r *row, due bool) {
 	}
 	c.classify(s)
 	c.hastenUnverified(r)
-	if c.judgedAlone(s) {
+	if c.getsWitnesses(s) {
 		c.reviewWithWitnesses(r, due)
 	} else {
 		c.reviewInMassFailure(r)
 	}
 }
 
-// openSuspicion starts the timer, and asks the owner when the suspect's last packet arrived (rule 1).
+// openSuspicion starts the timer, and asks the detector when the suspect's last packet arrived (rule 1).
 func (c *Core) openSuspicion(r *row) {
 	r.suspicion.next = c.now + recheckEvery
 	c.effects = append(c.effects, Listen{r.target()})

@@ -314,7 +314,7 @@ func (c *Core) addHearer(r, by *row, via Source) {
 	}
 	s.hearers = append(s.hearers, by.fact.name)
 	c.write(EntryHeard, r.fact, s.inc, by.fact.name, via, reason.StillHeard)
-	if by == c.self && (c.judgedAlone(s) || c.overdue(s) && !c.rollReplacesGossip()) {
+	if by == c.self && (c.getsWitnesses(s) || c.overdue(s) && !c.rollReplacesGossip()) {
 		c.sendAccusation(r)
 		c.offerRelay(r)
 	}

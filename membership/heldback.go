@@ -9,7 +9,7 @@ import "heartbeat/membership/internal/reason"
 // holdBack handles a failure that memberlist reported.
 func (c *Core) holdBack(r *row, inc uint32) {
 	why, before := reason.HeldForQuorum, r.suspicion
-	if before != nil && before.inc >= inc && c.judgedAlone(before) {
+	if before != nil && before.inc >= inc && c.getsWitnesses(before) {
 		switch q := c.checkQuorum(r); {
 		case c.verdictIsDue(r, q):
 			c.convict(r, q.quorum, true)

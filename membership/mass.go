@@ -124,9 +124,9 @@ func (c *Core) noteComeback(r *row) {
 	}
 }
 
-// judgedAlone reports whether a suspect gets its own witnesses and probes. During a mass failure, that is left to a
+// getsWitnesses reports whether a suspect gets its own witnesses and probes. During a mass failure, that is left to a
 // few whose hosts refuse packets: neither congestion nor a partition causes that, and their verdicts are quick.
-func (c *Core) judgedAlone(s *suspicion) bool {
+func (c *Core) getsWitnesses(s *suspicion) bool {
 	switch {
 	case s.refused, s.anyRefusal() && c.mass.refusing < massSize:
 		return true

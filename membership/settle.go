@@ -42,7 +42,7 @@ func (c *Core) conclude(r *row) {
 	case r.phase == phaseAccused, r.phase == phaseHeldBack:
 		c.reviewSuspect(r, due)
 	case r.phase == phaseConvicted && !due:
-		if len(r.suspicion.testimonies) > 0 && c.judgedAlone(r.suspicion) {
+		if len(r.suspicion.testimonies) > 0 && c.getsWitnesses(r.suspicion) {
 			c.spread(r, c.checkQuorum(r))
 		}
 	case r.phase == phaseAlive && !due:

@@ -10,7 +10,7 @@ import (
 // gossip interval. It drops the message after about 4 log10(n) transmissions. So news reaches n nodes in O(log n)
 // intervals, and each node sends it O(log n) times. The core sees that gossip as [Accused] and [Refuted].
 //
-// This file disseminates the evidence that we add to a suspicion, which travels in three ways (rule 4):
+// This file disseminates the evidence that we add to a suspicion, which travels in three ways (rules 3 and 4):
 //
 //   - The accuser tells the witnesses ([Summon]), and each witness tells the others ([Testify]), directly. No other
 //     node needs a single testimony.

@@ -154,7 +154,7 @@ const recheckEvery = 500 * time.Millisecond
 
 // reviewAt returns when a suspect's timer should next expire.
 func (c *Core) reviewAt(r *row) time.Duration {
-	if !c.judgedAlone(r.suspicion) {
+	if !c.getsWitnesses(r.suspicion) {
 		every := recheckEvery
 		if r.suspicion.absent && r.phase == phaseAccused && r.missedAt == 0 { // only the rounds can decide
 			every = 4 * c.roundLength()

@@ -54,6 +54,20 @@ func (j *Joiner) ExpectReadmission(unaware []string) {
 	})
 }
 
+// MayLackMembers reports whether this node has lately first met a member that still awaits its readmission. That one
+// misses members which it has not recorded as failed yet. A new host that joins it beyond a partition would take the
+// two of them for the whole cluster, and release the others' sessions.
+func (j *Joiner) MayLackMembers() (may bool) {
+	recorded := (returnProbes + aloneProbes) * j.cfg.ProbeInterval
+	others := j.detector.Others()
+	j.detector.Read(func(c *membership.Core) {
+		may = slices.ContainsFunc(others, func(m membership.Member) bool {
+			return time.Since(m.FirstSeen) < recorded && c.AwaitsReadmission(m.Name)
+		})
+	})
+	return may
+}
+
 func (j *Joiner) mostReturned(last *lastRun) (most bool) {
 	view := j.detector.View()
 	j.detector.Read(func(c *membership.Core) {

@@ -17,6 +17,7 @@ import (
 // relay. A nack says that the relay got no answer either. It also shows that this node is not the one that is cut off,
 // so a routine probe needs nacks before it accuses (routine.go).
 
+// askRelays runs when a probe (probe.go) has waited long enough for a direct ack. routes.go chooses the relays.
 func (p *probe) askRelays(count int) {
 	for _, relay := range p.chooseRelays(p.subject.Name, count) {
 		if !slices.Contains(p.asked, relay) {

@@ -1,0 +1,3 @@
+package gossip
+
+var ConfirmMajority = (*Node).confirmMajority
