@@ -103,6 +103,10 @@ put 644 "$doc/CHANGELOG.md" sed 's,](docs/,](,g' CHANGELOG.md
 for page in alerts.yaml configuration.md heartbeat.yaml; do
 	put 644 "$doc/$page" cat "docs/reference/$page"
 done
+# Earlier packages have these pages at the top, and their messages and units name them there.
+for page in start/install start/tutorial operate/upgrade features/{consul,lead,postgres,services,sessions,tasks,traffic}; do
+	put 644 "$doc/${page#*/}.md" echo "This page is now [$page.md]($page.md)."
+done
 put 644 "$prefix/share/heartbeat/agent.yaml" adapted scripts/package/agent.yaml
 
 # The configuration is a copy, which is the operator's: changed, it outlives the program.
