@@ -214,10 +214,16 @@ const stopLimit = 90 * time.Second
 // shutDown stops the host as systemd does: the units that depend on the agent, then the agent, and then the disk.
 func (h *host) shutDown() (powerOn func()) {
 	h.mu.Lock()
-	names := slices.DeleteFunc(slices.Collect(maps.Keys(h.units)), func(name string) bool { return name == agentUnit })
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(h.units)), func(name string) bool {
+		return name == agentUnit || name == balancerUnit
+	})
+	last := []string{agentUnit}
+	if h.units[balancerUnit] != nil { // a reload by the task runner would cancel its exit; systemd refuses such a reload
+		last = append(last, balancerUnit)
+	}
 	h.mu.Unlock()
 	var restarts []func()
-	for _, stage := range [][]string{names, {agentUnit}} {
+	for _, stage := range [][]string{names, last} {
 		for _, name := range stage {
 			if name == agentUnit {
 				record(event{Kind: kindStopping, Host: h.name})
