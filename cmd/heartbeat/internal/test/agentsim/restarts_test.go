@@ -102,9 +102,10 @@ func (w members) checkMajorityConnected(p *process) {
 		}
 		mayHaveStayed := func(m *host) bool {
 			disturbed := max(m.lastBadLink, h.lastBadDisk, h.lastPaused, h.lastStartBeforeStop) > m.lastStop-calm*w.slowness()
-			return m.lastStop <= m.lastStart || m.lastStop > h.lastStop+atOnce || disturbed
+			waits := h.hasLeft || m.awaited // a cluster settles without a host that is gone for good
+			return waits && (m.lastStop <= m.lastStart || m.lastStop > h.lastStop+atOnce || disturbed)
 		}
-		if h.wipes > 0 || h.hasLeft && slices.ContainsFunc(missing, mayHaveStayed) {
+		if h.wipes > 0 || slices.ContainsFunc(missing, mayHaveStayed) {
 			d.disturbed = w.now()
 		}
 		d.disturbed = max(d.disturbed, h.lastImpaired)
