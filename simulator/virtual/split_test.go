@@ -10,16 +10,18 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/membership"
+	"heartbeat/simulator/testtier"
 )
 
 func TestMemberReturnsFromASplitWithItsCurrentTags(t *testing.T) {
+	testtier.System(t)
 	for _, tc := range []struct {
 		name         string
 		change, heal time.Duration
 	}{
 		{"before any suspicion", time.Second / 10, 30 * time.Second},
 		{"after the verdicts", 20 * time.Second, 30 * time.Second},
-		{"in a short split", 5 * time.Second, 10 * time.Second},
+		{"among suspicions", 5 * time.Second, 20 * time.Second},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			runLinks(t, 14, 1, "", fmt.Sprintf("for: %v, partition: {groups: [n9..n14]}", tc.heal), func(r linkRun) {
