@@ -124,9 +124,6 @@ func probeWritable(path string) error {
 }
 
 func dataDirError(path string, err error) error {
-	if _, statErr := os.Stat(path); statErr == nil && errors.Is(err, fs.ErrPermission) {
-		err = fmt.Errorf("%w (if another user has run the agent there, run chown -R %d %q)", err, os.Geteuid(), path)
-	}
 	return fmt.Errorf("cannot use the data directory %s: %w; make it a directory that user %d may write to, or set data_dir to another", path, err, os.Getuid())
 }
 

@@ -63,13 +63,4 @@ func TestAgentRefusesFilesThatItMayNotOpen(t *testing.T) {
 			t.Errorf("the error does not name %s: %s", file.Name(), output)
 		}
 	}
-
-	if err := os.Chmod(dir, 0); err != nil {
-		t.Fatal(err)
-	}
-	defer os.Chmod(dir, 0o700)
-	cmd = exec.Command(args[0], args[1:]...)
-	cmd.Env = a.env
-	output, _ = cmd.CombinedOutput()
-	wantIn(t, string(output), "chown -R")
 }
