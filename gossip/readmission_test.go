@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,12 +25,15 @@ type restarts struct {
 	all   []*gossip.Node // by host; nil while it is stopped
 	saved []savedRun
 	steps []string
+	// withLeaves adds the call of ExpectLeaves, which programs written for 0.7.0 lack.
+	withLeaves bool
 }
 
 type savedRun struct {
 	members []membership.Member
 	stable  []uint32
 	unaware []string
+	leaves  map[string]time.Duration
 	board   []byte
 	at      time.Time
 }
@@ -50,28 +54,34 @@ func (r *restarts) note(format string, args ...any) {
 func (r *restarts) stop(hosts ...int) {
 	for _, i := range hosts {
 		r.note("stop n%d", i+1)
-		n, before := r.all[i], r.saved[i]
-		now := savedRun{stable: n.StableView(), board: n.SaveBoard(), at: time.Now()}
-		for m := range n.View().All() {
-			if !m.Local {
-				now.members = append(now.members, m)
-			}
-			if m.State == membership.Failed {
-				now.unaware = append(now.unaware, m.Name)
-			}
-		}
-		for _, m := range before.members {
-			if _, listed := n.View().Member(m.Name); !listed {
-				now.members = append(now.members, m)
-			}
-		}
-		if n.AwaitsReadmission() {
-			now.unaware = before.unaware
-		}
-		_ = n.Leave(r.t.Context()) // nobody confirms it at a node that is cut off
-		n.Close()
-		r.all[i], r.saved[i] = nil, now
+		r.leave(i)
 	}
+}
+
+func (r *restarts) leave(i int) {
+	n, before := r.all[i], r.saved[i]
+	now := savedRun{stable: n.StableView(), board: n.SaveBoard(), at: time.Now()}
+	for m := range n.View().All() {
+		if !m.Local {
+			now.members = append(now.members, m)
+		}
+		if m.State == membership.Failed {
+			now.unaware = append(now.unaware, m.Name)
+		}
+	}
+	for _, m := range before.members {
+		if _, listed := n.View().Member(m.Name); !listed {
+			now.members = append(now.members, m)
+		}
+	}
+	if n.AwaitsReadmission() {
+		now.unaware = before.unaware
+	}
+	view := n.View()
+	_ = n.Leave(r.t.Context()) // nobody confirms it at a node that is cut off
+	now.leaves = gossip.LeavesAround(view, n.View())
+	n.Close()
+	r.all[i], r.saved[i] = nil, now
 }
 
 func (r *restarts) run(hosts ...int) {
@@ -80,6 +90,9 @@ func (r *restarts) run(hosts ...int) {
 		n, saved := r.start(fmt.Sprint("n", i+1), hostAddr(i), false), r.saved[i]
 		n.Expect(saved.members, saved.at)
 		n.ExpectStableView(saved.stable)
+		if r.withLeaves {
+			n.ExpectLeaves(saved.leaves)
+		}
 		n.ExpectReadmission(saved.unaware)
 		if saved.board != nil {
 			if err := n.RecallBoard(saved.board); err != nil {
@@ -374,4 +387,30 @@ func TestNewHostBesideAWaitingMemberReleasesNothing(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Both members of a pair restart, each on its side of a partition.
+func TestLaterOfTwoMembersReturnsAlone(t *testing.T) {
+	for gap := time.Duration(0); gap <= 1200*time.Millisecond; gap += 150 * time.Millisecond {
+		for later := range 2 {
+			t.Run(fmt.Sprintf("n%d stops %v later", later+1, gap), func(t *testing.T) {
+				gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+					r := newRestarts(t, net, 2, time.Minute)
+					r.withLeaves = true
+					var stopping sync.WaitGroup
+					stopping.Go(func() { r.leave(1 - later) })
+					time.Sleep(gap)
+					r.leave(later)
+					stopping.Wait()
+					r.cut(0)
+					r.run(0, 1)
+					time.Sleep(time.Minute)
+					got := r.deciding()
+					if len(got) > 1 || gap >= 300*time.Millisecond && !slices.Equal(got, []int{later}) {
+						t.Errorf("hosts %v decide after the leaves %v and %v", got, r.saved[0].leaves, r.saved[1].leaves)
+					}
+				})
+			})
+		}
+	}
 }

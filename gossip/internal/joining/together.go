@@ -84,5 +84,8 @@ func (l Leaves) MostReturned(saved []membership.Member, view *membership.View, r
 	if len(back) != len(rest) || len(back) == 0 {
 		return len(back) > len(rest)
 	}
+	if len(back) == 1 { // a pair that shrinks to one member: at most one of them has heard the other leave first
+		return l[rest[0]] < 0
+	}
 	return slices.Min(back) < slices.Min(rest)
 }
