@@ -36,6 +36,9 @@ func openDataDir(path string) (*dataDir, error) {
 		return nil, dataDirError(path, err)
 	}
 	lock, err := os.OpenFile(filepath.Join(path, lockName), os.O_RDWR|os.O_CREATE, 0o600)
+	if errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w (if an agent has run there as root by mistake, take its files back with chown -R)", err)
+	}
 	if err != nil {
 		return nil, dataDirError(path, err)
 	}

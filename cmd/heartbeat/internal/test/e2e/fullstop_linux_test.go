@@ -63,4 +63,14 @@ func TestAgentRefusesFilesThatItMayNotOpen(t *testing.T) {
 			t.Errorf("the error does not name %s: %s", file.Name(), output)
 		}
 	}
+
+	// A directory that root has created looks like this.
+	if err := os.Chmod(dir, 0); err != nil {
+		t.Fatal(err)
+	}
+	defer os.Chmod(dir, 0o700)
+	cmd = exec.Command(args[0], args[1:]...)
+	cmd.Env = a.env
+	output, _ = cmd.CombinedOutput()
+	wantIn(t, string(output), "chown -R")
 }
