@@ -51,7 +51,9 @@ func TestMain(m *testing.M) {
 			}
 			if in.Text() == "renew in memory" {
 				r.late.Stop()
+				r.mu.Lock()
 				r.shared.Set(expires+time.Hour, length)
+				r.mu.Unlock()
 			}
 			if in.Text() == "wait" {
 				break
