@@ -20,12 +20,14 @@ func Program(t testing.TB) string {
 	return program
 }
 
-// Build builds the program in dir and returns its path. It uses the flags of `make build`, to share the build cache.
+// Build builds the program in dir and returns its path. It adds no compiler flags to those of the environment, so it
+// shares the build cache with the calling test.
 func Build(dir string) (string, error) {
 	program := filepath.Join(dir, "heartbeat")
-	build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs", "-ldflags", "-s -w",
-		"-o", program, "heartbeat/cmd/heartbeat")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags", "-s -w", "-o", program, "heartbeat/cmd/heartbeat")
+	if Detector { // `make race` enables cgo, and `make build` does not
+		build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	}
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%v: %w\n%s", build, err, out)
 	}
