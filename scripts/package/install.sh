@@ -107,6 +107,8 @@ done
 for page in start/install start/tutorial operate/upgrade features/{consul,lead,postgres,services,sessions,tasks,traffic}; do
 	put 644 "$doc/${page#*/}.md" echo "This page is now [$page.md]($page.md)."
 done
+put 644 "$doc/simulate.md" echo "This page is now [simulate/scenarios.md](simulate/scenarios.md)."
+put 644 "$doc/deciding.md" echo "This page is now [start/how-it-works.md](start/how-it-works.md)."
 put 644 "$prefix/share/heartbeat/agent.yaml" adapted scripts/package/agent.yaml
 
 # The configuration is a copy, which is the operator's: changed, it outlives the program.
