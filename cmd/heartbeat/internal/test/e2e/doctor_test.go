@@ -191,7 +191,17 @@ func (i island) lose(percent int) {
 
 func TestDoctorOnRealNetworks(t *testing.T) {
 	testtier.System(t)
+	doctorOnRealNetworks(t, "")
+}
+
+func TestDoctorWithAnOldSeed(t *testing.T) {
+	testtier.System(t)
 	_, old := buildCommit(t, firstWithServices)
+	doctorOnRealNetworks(t, old)
+}
+
+// doctorOnRealNetworks runs the cases with an old seed if it is given that binary, and otherwise the rest.
+func doctorOnRealNetworks(t *testing.T, old string) {
 	const udp, tcp = "udp dport 7946 drop", "tcp dport 7946 drop"
 	for name, c := range map[string]struct {
 		fault          func(seed, host island)
@@ -247,6 +257,9 @@ func TestDoctorOnRealNetworks(t *testing.T) {
 		"old seed, MTU": {oldest: true, fault: func(s, _ island) { s.do("ip", "link", "set", "sea", "mtu", "1200") },
 			want: []string{"problem mtu:"}},
 	} {
+		if c.oldest != (old != "") {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			there, here := twoIslands(t)
 			common := []string{"NETWORK_PORT=7946", "ENCRYPTION_KEYRING=" + keyring(t)}

@@ -106,24 +106,37 @@ func TestRunnerFeedsSystemdsWatchdog(t *testing.T) {
 	}
 }
 
-// The unit stays loaded after a downgrade, so it must not expect heartbeats from a runner that has not offered them.
 func TestRunnerTurnsOnItsOwnWatchdog(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
+	m := bootRunner(t, t.TempDir())
+	m.sh("kill -STOP $(systemctl show -P MainPID heartbeat-tasks)")
+	m.shows("journalctl -o cat -u heartbeat-tasks", "Watchdog timeout")
+}
+
+// The unit stays loaded after a downgrade, so it must not expect heartbeats from a runner that has not offered them.
+func TestOldRunnerGetsNoWatchdog(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
 	stage := t.TempDir()
+	_, old := buildCommit(t, "d3755a3")
+	atOnce(t, exec.Command("cp", old, stage+"/heartbeat-old").Run)
+	m := bootRunner(t, stage)
+	m.sh("install /heartbeat-old /usr/local/bin/heartbeat && systemctl restart heartbeat-tasks")
+	wantIn(t, m.sh(showWatchdog), "timeout=0.")
+}
+
+const showWatchdog = "echo timeout=$(systemctl show -P WatchdogUSec heartbeat-tasks)."
+
+// bootRunner boots a host with the files in stage, and starts the runner's unit with a watchdog of 4 s.
+func bootRunner(t *testing.T, stage string) *machine {
 	if out, err := installer(t, "install", t.TempDir(), "DESTDIR="+stage); err != nil {
 		t.Fatalf("install: %v\n%s", err, out)
 	}
-	_, old := buildCommit(t, "d3755a3")
-	atOnce(t, exec.Command("cp", old, stage+"/heartbeat-old").Run)
 	m := bootDebian(t, stage)
 	m.sh(`set -e; cp -r /mnt/. /; systemd-sysusers heartbeat.conf; systemd-tmpfiles --create heartbeat.conf
 		sed -i 's/=20s$/=4s/' /usr/local/lib/systemd/system/heartbeat-tasks.service
 		systemctl daemon-reload; systemctl start heartbeat-tasks`)
-	const timeout = "echo timeout=$(systemctl show -P WatchdogUSec heartbeat-tasks)."
-	wantIn(t, m.sh(timeout), "timeout=4s.")
-	m.sh("kill -STOP $(systemctl show -P MainPID heartbeat-tasks)")
-	m.shows("journalctl -o cat -u heartbeat-tasks", "Watchdog timeout")
-	m.sh("install /heartbeat-old /usr/local/bin/heartbeat && systemctl restart heartbeat-tasks")
-	wantIn(t, m.sh(timeout), "timeout=0.")
+	wantIn(t, m.sh(showWatchdog), "timeout=4s.")
+	return m
 }

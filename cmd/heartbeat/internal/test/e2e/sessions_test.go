@@ -387,7 +387,6 @@ func TestReleasesAreDelivered(t *testing.T) {
 				t.Errorf("%d sessions were not restored: %v", len(unknown), err)
 			}
 		},
-		"upgrade and downgrade": testReleasesAcrossVersions,
 	}
 	var running sync.WaitGroup
 	for name, run := range cases {
@@ -397,7 +396,9 @@ func TestReleasesAreDelivered(t *testing.T) {
 }
 
 // Releasers of this release run throughout, beside agents of either release.
-func testReleasesAcrossVersions(t *testing.T) {
+func TestReleasesAcrossVersions(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
 	_, old := buildCommit(t, firstWithServices)
 	u := startOld(t, old, 3)
 	c := &sessionCluster{t: t, agents: u.agents, dir: t.TempDir()}
