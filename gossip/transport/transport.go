@@ -14,6 +14,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
+
+	"heartbeat/gossip/internal/base/wait"
 )
 
 // Config sets a Transport's address and limits. Zero fields take their defaults.
@@ -341,13 +343,8 @@ func (t *Transport) forget(s *stream) {
 
 // pause waits between two attempts after an error, longer each time, and returns the next wait. It is over at once when
 // the transport is shut down.
-func (t *Transport) pause(wait time.Duration) time.Duration {
+func (t *Transport) pause(delay time.Duration) time.Duration {
 	const shortest, longest = 5 * time.Millisecond, time.Second
-	timer := time.NewTimer(max(wait, shortest))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-t.ctx.Done():
-	}
-	return min(2*max(wait, shortest), longest)
+	wait.For(t.ctx, max(delay, shortest))
+	return min(2*max(delay, shortest), longest)
 }

@@ -381,11 +381,7 @@ func (j *Joiner) joinPatiently(ctx context.Context, addr string) error {
 		if try == CrowdedTries || !crowded(err) {
 			return joinError(err)
 		}
-		select {
-		case <-time.After(pause/2 + rand.N(pause)):
-		case <-ctx.Done():
-			return joinError(err)
-		case <-j.detector.Context().Done():
+		if !wait.Unless(ctx, j.detector.Context().Done(), pause/2+rand.N(pause)) {
 			return joinError(err)
 		}
 		pause *= 2

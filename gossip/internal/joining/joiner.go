@@ -119,10 +119,7 @@ func (j *Joiner) MemberChanged(m membership.Member) {
 	if !m.Local && m.State == membership.Alive {
 		j.meet(false)
 	}
-	select {
-	case j.changed <- struct{}{}:
-	default:
-	}
+	wait.Signal(j.changed)
 }
 
 // meet completes a membership that no join of this node has begun, but healing or another node's join.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip"
 	"heartbeat/gossip/usertext/words"
 	"heartbeat/membership"
@@ -115,10 +116,7 @@ func (a *agent) createVoters(ctx context.Context, names []string, manual string)
 			a.log.Info().Strs("voters", names).Msg("bootstrapped the voters")
 			return
 		}
-		select {
-		case <-time.After(2 * time.Second): // for news of an existing group, or of ours, to arrive
-		case <-ctx.Done():
-		}
+		wait.For(ctx, 2*time.Second) // for news of an existing group, or of ours, to arrive
 		if a.hasVoters(ctx) {
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/agent/eventstore"
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -48,12 +49,12 @@ func (r *eventRecorder) run(ctx context.Context) {
 	for {
 		switch {
 		case r.file.err != nil:
-			pause(ctx, saveRetry)
+			wait.For(ctx, saveRetry)
 		case !r.read(noWait):
-			wait, cancel := context.WithTimeout(ctx, checkTime) // events also expire while nothing happens
-			r.read(wait)
+			waiting, cancel := context.WithTimeout(ctx, checkTime) // events also expire while nothing happens
+			r.read(waiting)
 			cancel()
-			pause(ctx, commitDelay)
+			wait.For(ctx, commitDelay)
 		}
 		stopping := ctx.Err() != nil
 		for r.read(noWait) {
@@ -63,7 +64,7 @@ func (r *eventRecorder) run(ctx context.Context) {
 			return
 		}
 		if !more {
-			pause(ctx, commitDelay)
+			wait.For(ctx, commitDelay)
 		}
 	}
 }
@@ -101,11 +102,4 @@ func (r *eventRecorder) commit() bool {
 	f.metrics.saved(f.name)
 	r.batch = nil
 	return true
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

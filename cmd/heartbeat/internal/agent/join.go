@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip"
 	"heartbeat/membership"
 )
@@ -105,7 +106,7 @@ func (a *agent) rejoin(ctx context.Context, seeds []string, known, fallback []me
 	defer cancel()
 	found := make(chan gossip.JoinResult, 1)
 	a.work.Go(func() {
-		pause(search, seedsHeadStart)
+		wait.For(search, seedsHeadStart)
 		if search.Err() != nil || a.node.View().Count(membership.Alive) > 1 { // a seed has answered
 			return
 		}

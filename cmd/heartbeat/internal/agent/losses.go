@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip"
 )
 
@@ -85,7 +86,7 @@ func (l *losses) review() (pending bool) {
 // run can end with the last loss, because state is restored only at the start.
 func (l *losses) run(ctx context.Context) {
 	for ctx.Err() == nil && l.review() {
-		pause(ctx, lossCheckTime)
+		wait.For(ctx, lossCheckTime)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip"
 	"heartbeat/membership"
 )
@@ -30,12 +31,10 @@ func (a *agent) observe(ctx context.Context, follow func(*membership.View) bool)
 		if !follow(a.node.View()) {
 			pause = jitter(retryTime, retryTime)
 		}
-		wait, cancel := context.WithTimeout(ctx, pause)
-		_, _ = events.Next(wait) // whatever it is, or that the time is over: look again
+		waiting, cancel := context.WithTimeout(ctx, pause)
+		_, _ = events.Next(waiting) // whatever it is, or that the time is over: look again
 		cancel()
-		select {
-		case <-time.After(jitter(settleTime, settleJitter)):
-		case <-ctx.Done():
+		if !wait.For(ctx, jitter(settleTime, settleJitter)) {
 			return
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 )
 
 const (
@@ -45,10 +47,7 @@ func newSaver(file *stateFile, save func(final bool) bool) *saver {
 
 // Schedule has the state saved soon.
 func (s *saver) Schedule() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(s.wake)
 }
 
 // Flush returns nil once every change made before the call is on disk.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -47,7 +48,7 @@ func (a *app) awaitAgent(ctx context.Context, api *httpapi.Client, within time.D
 		if !told {
 			a.note("%s: waiting up to %v for one", clean(away.err.Error()), within)
 		}
-		if sleep(asking, askForAgent) != nil {
+		if !wait.For(asking, askForAgent) {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/runners/leadrun"
 	"heartbeat/gossip/httpapi"
 )
@@ -68,7 +69,7 @@ func (a *app) awaitJobs(ctx context.Context, api *httpapi.Client) error {
 		case !told:
 			a.note("waiting up to %s for running jobs: %s", span(leadrun.JobWait), names)
 		}
-		if sleep(ctx, 500*time.Millisecond) != nil {
+		if !wait.For(ctx, 500*time.Millisecond) {
 			return fmt.Errorf("stopped waiting for the running jobs %s: %w", clean(listed(jobs)), ctx.Err())
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/childproc"
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/sidecar"
 )
@@ -104,9 +105,7 @@ func (a *app) passAgain(ctx context.Context, exe string, args []string) error {
 		case err != nil:
 			return fmt.Errorf("cannot wait for the gated command: %w", err)
 		}
-		select {
-		case <-time.After(againPause):
-		case <-ctx.Done():
+		if !wait.For(ctx, againPause) {
 			return nil
 		}
 	}

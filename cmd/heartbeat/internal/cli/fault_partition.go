@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/simulator/containerfault"
 	"heartbeat/simulator/kernelfault"
 )
@@ -179,10 +180,7 @@ func (a *app) watchPartition(ctx context.Context, host *containerfault.Host, p *
 		}
 		a.noteEscaped(status.Escaped, escaped)
 		escaped = status.Escaped
-		select {
-		case <-ctx.Done():
-		case <-time.After(500 * time.Millisecond):
-		}
+		wait.For(ctx, 500*time.Millisecond)
 	}
 }
 

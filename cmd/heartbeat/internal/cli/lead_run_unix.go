@@ -17,6 +17,7 @@ import (
 	"golang.org/x/term"
 
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/runners/leadrun"
 	"heartbeat/cmd/heartbeat/internal/runners/leadrun/supervisor"
 	"heartbeat/cmd/heartbeat/internal/runners/tasks"
@@ -134,10 +135,7 @@ func (a *app) yieldIfDrained(ctx context.Context, api *httpapi.Client) {
 		return
 	}
 	a.note("this host is drained; leaving the run to the others for %v", drainedDelay)
-	select {
-	case <-time.After(drainedDelay):
-	case <-ctx.Done():
-	}
+	wait.For(ctx, drainedDelay)
 }
 
 func (a *app) reportCandidate(s leadrun.State) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -42,10 +43,7 @@ func (a *app) redrawMembers(ctx context.Context, api *httpapi.Client, filter htt
 	go func() {
 		defer close(ended)
 		ended <- api.Events(streamCtx, httpapi.EventOptions{}, func(httpapi.Event) error {
-			select {
-			case changed <- struct{}{}:
-			default: // one wake-up is enough for any number of events
-			}
+			wait.Signal(changed) // one wake-up is enough for any number of events
 			return nil
 		})
 	}()
@@ -67,8 +65,8 @@ func (a *app) redrawMembers(ctx context.Context, api *httpapi.Client, filter htt
 		}
 		select {
 		case <-changed:
-			if err := sleep(ctx, watchSettle); err != nil {
-				return err
+			if !wait.For(ctx, watchSettle) {
+				return ctx.Err()
 			}
 		case <-time.After(watchTick):
 		case err := <-ended:
@@ -215,13 +213,4 @@ func membersByName(view *httpapi.Members) map[string]httpapi.Member {
 func sameMember(x, y httpapi.Member) bool {
 	x.RTTMS, y.RTTMS = nil, nil
 	return reflect.DeepEqual(x, y)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

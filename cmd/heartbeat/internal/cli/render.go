@@ -17,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/discovery/render"
 	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip"
@@ -329,7 +330,7 @@ func (r *rendering) keep(ctx context.Context, api *httpapi.Client) error {
 			current = false
 			select {
 			case broken = <-changes:
-				if sleep(ctx, r.settle) == nil && len(changes) > 0 {
+				if wait.For(ctx, r.settle) && len(changes) > 0 {
 					broken = <-changes
 				}
 			case <-hup:

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 )
 
 // ErrUnresponsive means that the socket accepts connections, but its process does not serve them.
@@ -20,9 +22,7 @@ func CallWatched(ctx context.Context, timeout time.Duration, path, command, argu
 	defer stop(nil)
 	go func() {
 		for {
-			select {
-			case <-time.After(timeout / 2):
-			case <-ctx.Done():
+			if !wait.For(ctx, timeout/2) {
 				return
 			}
 			if err := ping(ctx, path, timeout); err != nil {

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 )
 
 // acceptWithin is how long a server may take to accept a connection.
@@ -100,7 +102,7 @@ func socketUser(conn *net.UnixConn) (int, error) {
 func portUser(ctx context.Context, server, client netip.AddrPort) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, acceptWithin)
 	defer cancel()
-	for wait := time.Millisecond; ; wait = min(2*wait, time.Second) {
+	for delay := time.Millisecond; ; delay = min(2*delay, time.Second) {
 		for _, table := range []string{"tcp", "tcp6"} { // a dual-stack listener has its IPv4 connections in tcp6
 			if table == "tcp" && !server.Addr().Unmap().Is4() {
 				continue
@@ -110,9 +112,7 @@ func portUser(ctx context.Context, server, client netip.AddrPort) (int, error) {
 				return uid, err
 			}
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !wait.For(ctx, delay) {
 			return 0, errors.New("no process has accepted the connection")
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 	"weak"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip"
 )
 
@@ -150,10 +151,7 @@ func (a *API) follow(ctx context.Context, events *gossip.Watcher) {
 		for e, q := range a.indexes.affected(services, all) {
 			a.refresh(e, q, false)
 		}
-		select { // so that a storm of changes does not take a whole core
-		case <-time.After(min(4*time.Since(began), time.Second)):
-		case <-ctx.Done():
-		}
+		wait.For(ctx, min(4*time.Since(began), time.Second)) // so that a storm of changes does not take a whole core
 	}
 }
 

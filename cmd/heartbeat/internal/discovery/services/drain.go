@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/discovery/services/health"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -146,9 +147,7 @@ func (s *Services) await(ctx context.Context, answer *httpapi.DrainAnswer) error
 	if pause > 0 { // nginx counts whole seconds, and uses a response until its last one is over
 		pause = min(pause+time.Second, waitTime)
 	}
-	select {
-	case <-time.After(pause):
-	case <-ctx.Done():
+	if !wait.For(ctx, pause) {
 		return ctx.Err()
 	}
 	s.mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/discovery/services/check"
 	"heartbeat/cmd/heartbeat/internal/discovery/services/health"
 	"heartbeat/gossip"
@@ -181,10 +182,7 @@ var states = map[health.Grade]gossip.ServiceState{
 func (s *service) recheck() {
 	for _, c := range s.checks {
 		c.afterDrain = true
-		select {
-		case c.wake <- struct{}{}:
-		default:
-		}
+		wait.Signal(c.wake)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/childproc"
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
 )
@@ -90,20 +91,16 @@ func (c *Command) Run(ctx context.Context, o HookEvent) error {
 		return fmt.Errorf("cannot encode %s: %w", o.What, err)
 	}
 	input = append(input, '\n')
-	wait := retryFirst
+	delay := retryFirst
 	for retries := 0; ; retries++ {
 		err := c.once(ctx, o, input)
 		if err == nil || ctx.Err() != nil || retries == c.Retries || errors.Is(err, exec.ErrNotFound) {
 			return err
 		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if !wait.For(ctx, delay) {
 			return err
 		}
-		wait = min(2*wait, retryMost)
+		delay = min(2*delay, retryMost)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 	"heartbeat/cmd/heartbeat/internal/runners/eventhook"
 	"heartbeat/gossip/httpapi"
@@ -72,13 +73,6 @@ type claims struct {
 	results []Result
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // add returns the releases that are not in progress already, as they are after a restart of the agent.
 func (c *claims) add(claimed []httpapi.PendingRelease) []httpapi.PendingRelease {
 	c.mu.Lock()
@@ -98,8 +92,8 @@ func (c *claims) finish(r httpapi.PendingRelease, err error) {
 	c.results = append(c.results, Result{r, time.Since(c.since[r.Key()]), err})
 	delete(c.since, r.Key())
 	c.mu.Unlock()
-	signal(c.freed)
-	signal(c.finished)
+	wait.Signal(c.freed)
+	wait.Signal(c.finished)
 }
 
 // load returns the number of releases in progress, and of results that wait to be reported.
@@ -117,7 +111,7 @@ func (c *claims) take(withBusy bool) (results []Result, busy []httpapi.ReleaseKe
 		busy = slices.Collect(maps.Keys(c.since))
 	}
 	results, c.results = c.results, nil
-	signal(c.freed)
+	wait.Signal(c.freed)
 	return results, busy
 }
 
@@ -166,7 +160,7 @@ func (r *Releaser) claim(ctx context.Context, c *claims, deliver func(httpapi.Pe
 			case <-ctx.Done():
 			}
 			if r.Stream {
-				pause(ctx, gather)
+				wait.For(ctx, gather)
 			}
 			continue
 		}
@@ -182,7 +176,7 @@ func (r *Releaser) claim(ctx context.Context, c *claims, deliver func(httpapi.Pe
 			r.Note("connected to the agent again")
 		}
 		if connected = err == nil; len(claimed) == 0 {
-			pause(ctx, reconnect/5) // an agent that is stopping responds at once
+			wait.For(ctx, reconnect/5) // an agent that is stopping responds at once
 		}
 		for _, release := range c.add(claimed) {
 			deliver(release)
@@ -250,12 +244,5 @@ func (r *Releaser) report(ctx context.Context, c *claims, programsDone <-chan st
 				stop(err)
 			}
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }

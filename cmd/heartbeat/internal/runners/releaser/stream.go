@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/base/childproc"
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/runners/eventhook"
 	"heartbeat/gossip/httpapi"
 )
@@ -36,19 +37,19 @@ type stream struct {
 }
 
 func (s *stream) run(ctx context.Context) {
-	for wait := restartFirst; ; wait = min(2*wait, restartMost) {
+	for delay := restartFirst; ; delay = min(2*delay, restartMost) {
 		p := &process{stream: s, sent: map[httpapi.ReleaseKey]sentLine{}}
 		err := fmt.Errorf("%s: %w", s.command.Program, p.run(ctx))
 		for _, line := range p.sent {
 			s.finish(line.release, err)
 		}
 		if p.answered > 0 {
-			wait = restartFirst
+			delay = restartFirst
 		}
 		if ctx.Err() == nil {
-			s.note("%v; restarting it in %v", err, wait)
+			s.note("%v; restarting it in %v", err, delay)
 		}
-		if pause(ctx, wait); ctx.Err() != nil {
+		if wait.For(ctx, delay); ctx.Err() != nil {
 			return // the claims on what is left in input run out
 		}
 	}
@@ -124,7 +125,7 @@ func (p *process) feed(ctx context.Context, to io.Writer) {
 // watch enforces the time limit. A line that waits behind others is not late, as long as the program answers those.
 func (p *process) watch(ctx context.Context) error {
 	limit := p.command.Limit
-	for ; ctx.Err() == nil; pause(ctx, min(limit/4, time.Second)) {
+	for ; ctx.Err() == nil; wait.For(ctx, min(limit/4, time.Second)) {
 		p.mu.Lock()
 		stuck := len(p.sent) > 0 && time.Since(p.progress) > limit
 		for key, line := range p.sent {

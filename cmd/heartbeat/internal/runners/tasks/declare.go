@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/runners/leadrun"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
@@ -164,7 +165,7 @@ func (r *runner) declare(ctx context.Context, agent func() (*httpapi.Client, err
 	warned := false
 	loop := r.loops.Loop("reports")
 	defer loop.Stop()
-	for ok := true; ok; ok = sleep(ctx, time.Second) {
+	for ok := true; ok; ok = wait.For(ctx, time.Second) {
 		loop.Renew(loopLimit)
 		now, due := r.report(time.Now()).Tasks, !time.Now().Before(refresh)
 		if !due && slices.EqualFunc(now, sent, sameState) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -53,7 +54,7 @@ func (r *runner) reportHealth(ctx context.Context, agent func() (*httpapi.Client
 	broken := false
 	loop := r.loops.Loop("health")
 	defer loop.Stop()
-	for ok := true; ok; ok = sleep(ctx, time.Second) {
+	for ok := true; ok; ok = wait.For(ctx, time.Second) {
 		loop.Renew(loopLimit)
 		now := healthOf(r.list())
 		if now.reason != logged.reason && now.reason != "" {

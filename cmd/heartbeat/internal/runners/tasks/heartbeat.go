@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/base/childproc"
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 )
 
@@ -32,21 +33,15 @@ var errSilent = fmt.Errorf("it sent no heartbeat for %v, and was killed", silent
 func SendHeartbeats(ctx context.Context, loops *watchdog.Watchdog, send func(Report)) (report func(Report)) {
 	var last atomic.Pointer[Report]
 	due := make(chan struct{}, 1)
-	wake := func() {
-		select {
-		case due <- struct{}{}:
-		default:
-		}
-	}
 	report = func(r Report) {
 		r.Repeats = true
 		last.Store(&r)
-		wake()
+		wait.Signal(due)
 	}
 	report(Report{})
 	go loops.Run(ctx, beatEvery, func(expired string) {
 		if expired == "" {
-			wake()
+			wait.Signal(due)
 		}
 	})
 	go func() {

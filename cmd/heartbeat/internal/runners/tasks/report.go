@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 	"heartbeat/gossip/httpapi"
 )
@@ -92,7 +93,7 @@ func Declare(api *httpapi.Client, source string, t httpapi.ReportedTask, loops *
 	running.Go(func() { loops.Run(ctx, beatEvery, func(expired string) { hung.Store(expired != "") }) })
 	running.Go(func() {
 		sent := false
-		for pause := declareAfter; sleep(ctx, pause); {
+		for pause := declareAfter; wait.For(ctx, pause); {
 			mu.Lock()
 			body := httpapi.TaskReport{Source: source, Tasks: []httpapi.ReportedTask{h.describe(t, time.Now())}}
 			mu.Unlock()

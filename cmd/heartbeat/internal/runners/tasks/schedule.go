@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
@@ -128,13 +127,4 @@ func (s schedule) latest(due, now time.Time) (latest time.Time) {
 		latest = due
 	}
 	return latest
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

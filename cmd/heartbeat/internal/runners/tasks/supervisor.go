@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 )
 
@@ -198,10 +199,10 @@ func (s *supervisor) keepRunning(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		var wait time.Duration
-		s.update(func(h *history) { wait = h.exited(err, time.Now()) })
-		s.log.Warn().Err(err).Stringer("restart_in", wait).Msg("the task has exited")
-		if !sleep(ctx, wait) {
+		var delay time.Duration
+		s.update(func(h *history) { delay = h.exited(err, time.Now()) })
+		s.log.Warn().Err(err).Stringer("restart_in", delay).Msg("the task has exited")
+		if !wait.For(ctx, delay) {
 			return
 		}
 		s.update(func(h *history) { h.restarts++ })

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 )
 
@@ -49,7 +50,7 @@ func (t *timetable) wait(ctx context.Context, waiting, skipped func(time.Time)) 
 			if !next.IsZero() {
 				pause = min(pause, next.Sub(now))
 			}
-			sleep(ctx, pause)
+			wait.For(ctx, pause)
 			continue
 		}
 		if due := t.plan.latest(next, now); !due.IsZero() {
@@ -80,7 +81,7 @@ func WhileDue(ctx context.Context, due time.Time) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	watching, stop := context.WithCancel(ctx)
 	go func() {
-		for sleep(watching, clockCheck) {
+		for wait.For(watching, clockCheck) {
 			if wallClock().Before(due.Add(-clockCheck)) {
 				cancel(ErrNotDue)
 			}
