@@ -29,5 +29,3 @@ func (c *cache[K, V]) put(k K, v V) {
 	}
 	c.young[k] = v
 }
-
-func (c *cache[K, V]) len() int { return len(c.young) + len(c.old) }

@@ -236,8 +236,8 @@ func TestCacheIsBoundedAndKeepsWhatIsUsed(t *testing.T) {
 		c.put(-1, 1)
 		for i := range 50 {
 			c.put(rapid.IntRange(0, 30).Draw(t, "key"), i)
-			if c.len() > 2*size {
-				t.Fatalf("%d entries in a cache of size %d", c.len(), size)
+			if n := len(c.young) + len(c.old); n > 2*size {
+				t.Fatalf("%d entries in a cache of size %d", n, size)
 			}
 			if _, ok := c.get(-1); !ok && size > 1 {
 				t.Fatal("forgot an entry in steady use")

@@ -20,9 +20,7 @@ func figure(n oracle.Number) string {
 	switch size := math.Abs(v); {
 	case n.Never():
 		return "not in run"
-	case v == math.Trunc(v) && size < 1e15:
-		return grouped(strconv.FormatFloat(v, 'f', 0, 64))
-	case size >= 100:
+	case v == math.Trunc(v), size >= 100:
 		return grouped(strconv.FormatFloat(v, 'f', 0, 64))
 	case size >= 10:
 		return strconv.FormatFloat(v, 'f', 1, 64)

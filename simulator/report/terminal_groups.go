@@ -206,10 +206,7 @@ func changeInterval(i *oracle.ChangeInterval) string {
 }
 
 func pValue(r *oracle.Row) string {
-	switch {
-	case r.Test == "none":
-		return ""
-	case r.PAdjusted < 0.0001:
+	if r.PAdjusted < 0.0001 {
 		return "< 0.0001"
 	}
 	return strconv.FormatFloat(r.PAdjusted, 'g', 2, 64)

@@ -138,7 +138,7 @@ func (k *Manager) Stats() Stats {
 	defer k.mu.Unlock()
 	s := Stats{Copies: k.copies.Sessions(), Ends: maps.Clone(k.events.ends)}
 	s.Active, s.Idle = k.own.Count()
-	_, s.Unsafe = k.replication.sender.Copies(k.own)
+	s.Unsafe = k.replication.sender.Unsafe(k.own)
 	now := time.Now()
 	s.Pending, s.Queue, s.ReleaserSeen = k.own.Backlog(), k.own.QueueStats(), k.releasers.expected(now)
 	for _, oldest := range k.own.Oldest(now, 1) {

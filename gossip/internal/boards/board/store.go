@@ -293,16 +293,9 @@ type Shown struct {
 	Life uint32
 }
 
-// Show returns the slots of a member that are not empty, by number. Those of the run before are among them while the present one is not whole, but for those
-// whose number is used again. The slice must not be changed.
-func (s *Store) Show(name string) []Shown {
-	if e := s.boards[name]; e != nil {
-		return e.show()
-	}
-	return nil
-}
-
-// ShowAll returns what Show does of each of the Owners: the same slices until something else is shown.
+// ShowAll returns, for each of the Owners, the slots that are not empty, by number. While the present run is not whole,
+// they include those of the run before whose number is not used again. The slices must not be changed, and stay the
+// same until something else is shown.
 func (s *Store) ShowAll() [][]Shown {
 	all := make([][]Shown, len(s.boards), len(s.boards)+1)
 	for i, e := range s.sorted() {

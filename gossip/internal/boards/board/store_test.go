@@ -2,6 +2,7 @@ package board
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,7 +44,7 @@ func TestEarlierRunIsShownUntilTheNewOneIsWhole(t *testing.T) {
 		}
 		want := func(text string) {
 			t.Helper()
-			if got := shows(s.Show("n")); got != text {
+			if got := shows(slices.Concat(s.ShowAll()...)); got != text {
 				t.Errorf("it shows %s, not %s", got, text)
 			}
 		}
@@ -76,12 +77,12 @@ func TestStoreForgetsWithTheTable(t *testing.T) {
 	}
 	m.Up = false
 	s.Refresh(map[string]Member{"n": m})
-	if s.Sum() != 0 || shows(s.Show("n")) != "1:web" {
-		t.Errorf("of a member that is gone %s is shown, and the sum is %d", shows(s.Show("n")), s.Sum())
+	if s.Sum() != 0 || shows(slices.Concat(s.ShowAll()...)) != "1:web" {
+		t.Errorf("of a member that is gone %s is shown, and the sum is %d", shows(slices.Concat(s.ShowAll()...)), s.Sum())
 	}
 	s.Refresh(nil)
-	if s.Show("n") != nil || s.Size() != 0 {
-		t.Errorf("forgotten, it leaves %d bytes and %s", s.Size(), shows(s.Show("n")))
+	if len(s.ShowAll()) != 0 || s.Size() != 0 {
+		t.Errorf("forgotten, it leaves %d bytes and %s", s.Size(), shows(slices.Concat(s.ShowAll()...)))
 	}
 }
 
@@ -97,7 +98,7 @@ func TestBoardsThatLie(t *testing.T) {
 		t.Errorf("a high version is %q", refused)
 	}
 	s.Take(m, Board{Run: runAt(noon.Add(time.Second), 1), Slots: []Slot{service(3, 1, "db"), about(2)}}, noon)
-	if got := shows(s.Show("n")); got != "0:about 3:db" {
+	if got := shows(slices.Concat(s.ShowAll()...)); got != "0:about 3:db" {
 		t.Errorf("after a new run %s is shown", got)
 	}
 

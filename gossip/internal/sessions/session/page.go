@@ -58,9 +58,6 @@ func (r *ranking) offer(m *member, group int) {
 	}
 }
 
-// NewKeepers draws the keepers among the members that are up.
-func NewKeepers(up []string) *Placement { return new(Placement).With(up) }
-
 // With returns the placement for another set of members. Only groups that lost a member are ranked from scratch.
 func (k *Placement) With(up []string) *Placement {
 	next := &Placement{lots: new([Groups]ranking), up: make(map[string]*member, len(up))}

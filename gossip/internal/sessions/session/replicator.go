@@ -375,8 +375,8 @@ func (t *Replicator) confirmed(page int) (version uint64) {
 	return version
 }
 
-// Copies counts the pages that as many keepers have as there should be, and the others.
-func (t *Replicator) Copies(table *Table) (safe, unsafe int) {
+// Unsafe counts the pages that fewer keepers have than there should be.
+func (t *Replicator) Unsafe(table *Table) (unsafe int) {
 	for page, sh := range table.shards {
 		has := 0
 		for _, name := range t.keepers.Of(page, t.self) {
@@ -384,13 +384,11 @@ func (t *Replicator) Copies(table *Table) (safe, unsafe int) {
 				has++
 			}
 		}
-		if has == 2 {
-			safe++
-		} else {
+		if has != 2 {
 			unsafe++
 		}
 	}
-	return safe, unsafe
+	return unsafe
 }
 
 func sumOf(page int, version uint64) uint64 {
