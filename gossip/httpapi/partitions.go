@@ -84,12 +84,5 @@ func toDigest(i gossip.Info) *Digest {
 	if i.Digest == nil {
 		return nil
 	}
-	moment := func(t time.Time) *time.Time {
-		if t.IsZero() {
-			return nil
-		}
-		t = t.UTC()
-		return &t
-	}
-	return &Digest{Sum: sumText(*i.Digest), Held: i.Digest.Held, LastAgreed: moment(i.LastAgreed), LastDiffered: moment(i.LastDiffered)}
+	return &Digest{Sum: sumText(*i.Digest), Held: i.Digest.Held, LastAgreed: timeOrNil(i.LastAgreed), LastDiffered: timeOrNil(i.LastDiffered)}
 }

@@ -153,10 +153,7 @@ func (s *Scenario) GroupName(nodes []int) string {
 	if len(nodes) == s.Cluster.Nodes {
 		return "all nodes"
 	}
-	has := make([]bool, s.Cluster.Nodes)
-	for _, node := range nodes {
-		has[node] = true
-	}
+	has := member(s.Cluster.Nodes, nodes)
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(s.Zones)) {
 		members := s.Zones[name].Nodes.fixed(len(has))

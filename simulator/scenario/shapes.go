@@ -57,10 +57,7 @@ func (f *Fault) addGroups(n int, groups []Targets) {
 
 // addRest adds the nodes that are in no part yet, if any, as one more.
 func (f *Fault) addRest(n int) {
-	taken := make([]bool, n)
-	for _, i := range slices.Concat(f.Parts...) {
-		taken[i] = true
-	}
+	taken := member(n, slices.Concat(f.Parts...))
 	var rest []int
 	for i := range n {
 		if !taken[i] {

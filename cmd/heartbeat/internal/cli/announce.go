@@ -29,14 +29,11 @@ func (a *app) announceCmd() *cli.Command {
 				if err != nil {
 					return err
 				}
-				if format := c.String("format"); format != formatTable {
-					return a.document(format, httpapi.Announcements{Announcements: all})
-				}
 				t := newTable(a.stdout, "NODE", "SINCE", "KEY", "TEXT")
 				for _, one := range all {
 					t.add(plain(clean(one.Node)), plain(ago(time.Now(), one.At)), plain(clean(one.Key)), plain(clean(one.Text)))
 				}
-				return a.print(t.sortByName().String())
+				return a.show(c.String("format"), httpapi.Announcements{Announcements: all}, t.sortByName().String())
 			})(c)
 		},
 	}

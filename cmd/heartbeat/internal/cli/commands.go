@@ -1,6 +1,9 @@
 package cli
 
-import "github.com/urfave/cli/v2"
+import (
+	"github.com/urfave/cli/v2"
+	"strings"
+)
 
 // commands lists the verbs in the order of help.
 func (a *app) commands() []*cli.Command {
@@ -61,13 +64,9 @@ func formatFlag(choices ...string) cli.Flag {
 
 // listedOr is "a, b or c".
 func listedOr(words []string) string {
-	out := words[0]
-	for i, w := range words[1:] {
-		if i == len(words)-2 {
-			out += " or " + w
-		} else {
-			out += ", " + w
-		}
+	last := len(words) - 1
+	if last == 0 {
+		return words[0]
 	}
-	return out
+	return strings.Join(words[:last], ", ") + " or " + words[last]
 }

@@ -219,17 +219,13 @@ func (a *app) askedNames(ctx context.Context, inv *invocation) []string {
 			if err != nil {
 				return err
 			}
-			for _, m := range view.Members {
-				names = append(names, m.Name)
-			}
+			names = memberNames(view)
 		case "SERVICE":
 			all, err := api.Services(c.Context)
 			if err != nil {
 				return err
 			}
-			for _, s := range all.Services {
-				names = append(names, s.Name)
-			}
+			names = serviceNames(all)
 		case "ID":
 			keys, err := api.Keys(c.Context)
 			if err != nil {

@@ -53,8 +53,5 @@ func runningServices(c *cli.Context, settings *config.Settings) (names []string)
 	if err != nil {
 		return nil
 	}
-	for _, s := range all.Services {
-		names = append(names, s.Name)
-	}
-	return names
+	return serviceNames(all)
 }

@@ -95,11 +95,7 @@ func (a *app) doctor(c *cli.Context) error {
 	d.OK = !slices.ContainsFunc(d.Findings, func(f gossip.Finding) bool {
 		return f.Result == gossip.FindingProblem || f.Result == gossip.FindingUnchecked
 	})
-	if format := c.String("format"); format != formatTable {
-		err = a.document(format, d)
-	} else {
-		err = a.print(diagnosisText(a.stdout, d))
-	}
+	err = a.show(c.String("format"), d, diagnosisText(a.stdout, d))
 	if err != nil && !isClosedPipe(err) {
 		return err
 	}

@@ -108,3 +108,20 @@ func (a *app) print(text string) error {
 	_, err := a.stdout.Write([]byte(text))
 	return err
 }
+
+// printNames writes one name per line.
+func (a *app) printNames(names []string) error {
+	var b strings.Builder
+	for _, name := range names {
+		b.WriteString(clean(name) + "\n")
+	}
+	return a.print(b.String())
+}
+
+// show writes v if the format is JSON or YAML, and otherwise its text for people.
+func (a *app) show(format string, v any, text string) error {
+	if format == formatJSON || format == formatYAML {
+		return a.document(format, v)
+	}
+	return a.print(text)
+}

@@ -107,11 +107,7 @@ func eventLine(term *terminal, ev httpapi.Event) string {
 		parts = append(parts, conditionText(ev.Condition))
 	}
 	if len(ev.By) > 0 {
-		by := make([]string, len(ev.By))
-		for i, name := range ev.By {
-			by[i] = clean(name)
-		}
-		parts = append(parts, fmt.Sprintf("by %s", listed(by)))
+		parts = append(parts, "by "+clean(listed(ev.By)))
 	}
 	if ev.Reason != "" {
 		parts = append(parts, "("+clean(ev.Reason)+")")

@@ -26,7 +26,7 @@ func explain(ctx context.Context, api *httpapi.Client, err error) error {
 	case err == nil || ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
 		return err
 	case errors.As(err, &refused):
-		return explainRefusal(ctx, api, refused)
+		return explainRefusal(refused)
 	case errors.As(err, &untrusted):
 		return &failure{code: exitUnauthorised, err: fmt.Errorf("the certificate of the agent at %s is not trusted: %w", api.Address(), untrusted.Err),
 			hint: "pass its CA with --tls-ca FILE"}
@@ -38,7 +38,7 @@ func explain(ctx context.Context, api *httpapi.Client, err error) error {
 		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		if _, again := api.Info(asking); errors.Is(again, httpapi.ErrNotAuthorised) && errors.As(again, &refused) {
-			return explainRefusal(ctx, api, refused)
+			return explainRefusal(refused)
 		}
 		return &failure{code: exitUnreachable, err: err, hint: "the agent stopped or closed the connection; start it with " + startCommand()}
 	case errors.Is(err, fs.ErrPermission):
@@ -81,7 +81,7 @@ func cause(err error, address string) string {
 	return err.Error()
 }
 
-func explainRefusal(ctx context.Context, api *httpapi.Client, refused *httpapi.APIError) error {
+func explainRefusal(refused *httpapi.APIError) error {
 	said := *refused
 	said.Title, said.Detail, said.Hint = clean(said.Title), clean(said.Detail), clean(said.Hint)
 	refused = &said
@@ -118,12 +118,8 @@ func noSuchMember(ctx context.Context, api *httpapi.Client, name string, err err
 	if viewErr != nil {
 		return err // still says that there is no such member
 	}
-	names := make([]string, len(view.Members))
-	for i, m := range view.Members {
-		names[i] = m.Name
-	}
 	hint := "`heartbeat members` lists the known members"
-	if near := usertext.Nearest(name, names); strings.ContainsFunc(near, isSpecial) {
+	if near := usertext.Nearest(name, memberNames(view)); strings.ContainsFunc(near, isSpecial) {
 		hint = "did you mean " + quoted(clean(near)) + "?" // copied from here into a shell it must stay a name
 	} else if near != "" {
 		hint = fmt.Sprintf("did you mean %q?", near)

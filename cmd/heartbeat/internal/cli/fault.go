@@ -205,19 +205,13 @@ var basicFaults = []struct {
 }{{"cut", []string{"nftables"}}, {"loss", []string{"nftables", "numgen"}}}
 
 func (a *app) showCapabilities(format string, list []kernelfault.Capability) error {
-	if format != formatTable {
-		if err := a.document(format, list); err != nil {
-			return err
-		}
-	} else {
-		t := newTable(a.stdout, "CAPABILITY", "WORKS", "FOR", "DETAIL")
-		for _, c := range list {
-			works := styled(styleWorks, yesNo(c.OK))
-			t.add(plain(clean(c.Name)), works, plain(clean(c.For)), plain(clean(c.Detail)))
-		}
-		if err := a.print(t.String()); err != nil {
-			return err
-		}
+	t := newTable(a.stdout, "CAPABILITY", "WORKS", "FOR", "DETAIL")
+	for _, c := range list {
+		works := styled(styleWorks, yesNo(c.OK))
+		t.add(plain(clean(c.Name)), works, plain(clean(c.For)), plain(clean(c.Detail)))
+	}
+	if err := a.show(format, list, t.String()); err != nil {
+		return err
 	}
 	var missing []string
 	for _, f := range basicFaults {

@@ -89,12 +89,8 @@ func (a *app) forceLeaveMany(c *cli.Context, api *httpapi.Client) error {
 		outcome = "removed from the member list"
 	}
 	if c.Bool("dry-run") {
-		var list strings.Builder
-		for _, name := range names {
-			list.WriteString(clean(name) + "\n")
-		}
 		a.note("dry run: %s would be %s", plural(len(names), "member"), outcome)
-		return a.print(list.String())
+		return a.printNames(names)
 	}
 	done := 0
 	for _, name := range names {

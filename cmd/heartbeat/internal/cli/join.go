@@ -35,11 +35,7 @@ func (a *app) joinCmd() *cli.Command {
 				return &failure{code: exitFailed, err: errors.New("no other node was joined: " + clean(strings.Join(c.Args().Slice(), ", ")) + " is the agent's own node"),
 					hint: "give the address of another member"}
 			}
-			joined := make([]string, len(answer.Joined))
-			for i, addr := range answer.Joined {
-				joined[i] = clean(addr)
-			}
-			return a.print("joined through " + strings.Join(joined, ", ") + "\n")
+			return a.print("joined through " + clean(strings.Join(answer.Joined, ", ")) + "\n")
 		}),
 	}
 }

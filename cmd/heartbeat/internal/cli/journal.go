@@ -21,18 +21,9 @@ func (a *app) journalCmd() *cli.Command {
 			if err != nil {
 				return noSuchMember(c.Context, api, name, err)
 			}
-			switch format := c.String("format"); format {
-			case formatJSON, formatYAML:
-				return a.document(format, journal)
-			case formatJSONL:
-				for _, e := range journal.Entries {
-					if err := a.jsonLine(e); err != nil {
-						return err
-					}
-				}
-				return nil
-			}
-			if err := a.print(journalTable(a.stdout, journal).String()); err != nil {
+			format := c.String("format")
+			err = printList(a, format, journal, journal.Entries, nil, func() *table { return journalTable(a.stdout, journal) })
+			if err != nil || format != formatTable {
 				return err
 			}
 			a.noteCondition(c.Context, api, journal.Node, journal.Condition)

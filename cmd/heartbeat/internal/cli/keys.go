@@ -126,9 +126,6 @@ func (a *app) listClusterKeys(c *cli.Context, api *httpapi.Client) error {
 	if err != nil {
 		return err
 	}
-	if format := c.String("format"); format != formatTable {
-		return a.document(format, cluster)
-	}
 	t := newTable(a.stdout, "MEMBER", "PRIMARY", "OTHER KEYS", "PROBLEM")
 	for _, m := range cluster.Members {
 		primary, others := "?", "?"
@@ -137,7 +134,7 @@ func (a *app) listClusterKeys(c *cli.Context, api *httpapi.Client) error {
 		}
 		t.add(plain(clean(m.Name)), plain(clean(primary)), plain(clean(others)), plain(clean(m.Problem)))
 	}
-	return a.print(t.sortByName().String())
+	return a.show(c.String("format"), cluster, t.sortByName().String())
 }
 
 func (a *app) listKeys(c *cli.Context, api *httpapi.Client) error {
@@ -148,14 +145,11 @@ func (a *app) listKeys(c *cli.Context, api *httpapi.Client) error {
 	if err != nil {
 		return err
 	}
-	if format := c.String("format"); format != formatTable {
-		return a.document(format, httpapi.Keys{Keys: keys})
-	}
 	t := newTable(a.stdout, "ID", "BITS", "PRIMARY")
 	for _, k := range keys {
 		t.add(plain(clean(k.ID)), plain(fmt.Sprint(k.Bits)), plain(yesNo(k.Primary)))
 	}
-	return a.print(t.String())
+	return a.show(c.String("format"), httpapi.Keys{Keys: keys}, t.String())
 }
 
 func (a *app) installKey(c *cli.Context) error {

@@ -190,11 +190,7 @@ func (a *app) showEligible(c *cli.Context, api *httpapi.Client, name string) err
 	if c.Bool("show-position") {
 		return a.print(clean(all.Leads[i].Position) + "\n")
 	}
-	var text strings.Builder
-	for _, node := range all.Leads[i].Eligible {
-		text.WriteString(clean(node) + "\n")
-	}
-	return a.print(text.String())
+	return a.printNames(all.Leads[i].Eligible)
 }
 
 func (a *app) moveLead(c *cli.Context, api *httpapi.Client) error {

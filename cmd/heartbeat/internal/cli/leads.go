@@ -26,7 +26,7 @@ func (a *app) leadsCmd() *cli.Command {
 			for i, l := range all.Leads {
 				names[i] = l.Name
 			}
-			if err := printServices(a, c.String("format"), all, all.Leads, names, func() *table { return a.leadsTable(all) }); err != nil {
+			if err := printList(a, c.String("format"), all, all.Leads, names, func() *table { return a.leadsTable(all) }); err != nil {
 				return err
 			}
 			if len(all.Voters) == 0 {
@@ -172,11 +172,7 @@ func (a *app) noVoters(c *cli.Context, api *httpapi.Client) string {
 			names = names[:min(len(names), 1)]
 		}
 	}
-	line := "heartbeat lead voters"
-	for _, name := range names {
-		line += " " + name
-	}
-	line += " --new"
+	line := "heartbeat lead voters " + strings.Join(append(names, "--new"), " ")
 	if c.IsSet(flagAddress) {
 		line += " --" + flagAddress + " " + quoted(api.Address())
 	}

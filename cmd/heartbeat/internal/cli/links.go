@@ -30,11 +30,7 @@ func (a *app) linksCmd() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if format := c.String("format"); format != formatTable {
-				err = a.document(format, links)
-			} else {
-				err = a.print(linksText(a.stdout, links))
-			}
+			err = a.show(c.String("format"), links, linksText(a.stdout, links))
 			if !links.OK && (err == nil || isClosedPipe(err)) {
 				return status(exitFailed)
 			}

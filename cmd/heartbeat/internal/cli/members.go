@@ -97,24 +97,9 @@ func states() []string {
 
 // printMembers writes the whole view in one of memberFormats.
 func (a *app) printMembers(view *httpapi.Members, format string) error {
-	switch format {
-	case formatJSON, formatYAML:
-		return a.document(format, view)
-	case formatJSONL:
-		for _, m := range view.Members {
-			if err := a.jsonLine(m); err != nil {
-				return err
-			}
-		}
-		return nil
-	case formatNames:
-		var b strings.Builder
-		for _, m := range view.Members {
-			b.WriteString(clean(m.Name) + "\n")
-		}
-		return a.print(b.String())
-	}
-	return a.print(membersTable(a.stdout, view, format == formatWide, view.At).String())
+	return printList(a, format, view, view.Members, memberNames(view), func() *table {
+		return membersTable(a.stdout, view, format == formatWide, view.At)
+	})
 }
 
 // membersTable renders a view; ages are counted up to now, which is the
@@ -161,4 +146,11 @@ func roundTrip(ms *float64) string {
 		return "-"
 	}
 	return time.Duration(*ms * float64(time.Millisecond)).Round(10 * time.Microsecond).String()
+}
+
+func memberNames(view *httpapi.Members) (names []string) {
+	for _, m := range view.Members {
+		names = append(names, m.Name)
+	}
+	return names
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -36,17 +37,14 @@ func (a *app) reloadCmd() *cli.Command {
 }
 
 func reloadText(r *httpapi.ReloadAnswer) string {
-	var b strings.Builder
-	for _, part := range []struct {
-		title string
-		keys  []string
-	}{{"reloaded", r.TakenOver}, {"needs a restart", r.NeedARestart}} {
-		if len(part.keys) > 0 {
-			b.WriteString(part.title + ": " + clean(strings.Join(part.keys, ", ")) + "\n")
-		}
+	text := changeLine("reloaded", r.TakenOver) + changeLine("needs a restart", r.NeedARestart)
+	return cmp.Or(text, "nothing has changed\n")
+}
+
+// changeLine is empty without names.
+func changeLine(title string, names []string) string {
+	if len(names) == 0 {
+		return ""
 	}
-	if b.Len() == 0 {
-		return "nothing has changed\n"
-	}
-	return b.String()
+	return title + ": " + clean(strings.Join(names, ", ")) + "\n"
 }

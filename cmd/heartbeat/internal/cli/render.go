@@ -231,10 +231,7 @@ func (r *rendering) reportIfSlow() (stop func()) {
 // lackedServices describes a rendering for the cluster. A service without a healthy instance is a problem already, so
 // it is no failure of the template.
 func lackedServices(result render.Result, all *httpapi.ServicesAnswer) tasks.Report {
-	var names []string
-	for _, s := range all.Services {
-		names = append(names, s.Name)
-	}
+	names := serviceNames(all)
 	portless := slices.IndexFunc(all.Services, func(s httpapi.ServiceSummary) bool {
 		return s.Serving > 0 && slices.Contains(result.Down, s.Name)
 	})
@@ -252,10 +249,7 @@ func lackedServices(result render.Result, all *httpapi.ServicesAnswer) tasks.Rep
 }
 
 func templateSource(ctx context.Context, api *httpapi.Client, all *httpapi.ServicesAnswer) render.Source {
-	var source render.Source
-	for _, s := range all.Services {
-		source.Services = append(source.Services, s.Name)
-	}
+	source := render.Source{Services: serviceNames(all)}
 	source.Instances = func(service, preferTag string) ([]httpapi.ServiceInstance, error) {
 		if !slices.Contains(source.Services, service) {
 			return nil, nil

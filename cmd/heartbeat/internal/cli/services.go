@@ -57,11 +57,8 @@ func (a *app) allServices(ctx context.Context, api *httpapi.Client, format strin
 	if err != nil {
 		return err
 	}
-	names := make([]string, len(all.Services))
-	for i, s := range all.Services {
-		names[i] = s.Name
-	}
-	if err := printServices(a, format, all, all.Services, names, func() *table { return servicesTable(a.stdout, all) }); err != nil {
+	names := serviceNames(all)
+	if err := printList(a, format, all, all.Services, names, func() *table { return servicesTable(a.stdout, all) }); err != nil {
 		return err
 	}
 	if len(names) == 0 {
@@ -81,7 +78,7 @@ func (a *app) oneService(ctx context.Context, api *httpapi.Client, name string, 
 		nodes[i] = in.Node
 		well = well || in.Serving && !in.FailOpen
 	}
-	if err := printServices(a, format, one, one.Instances, nodes, func() *table { return instancesTable(a.stdout, one) }); err != nil {
+	if err := printList(a, format, one, one.Instances, nodes, func() *table { return instancesTable(a.stdout, one) }); err != nil {
 		return err
 	}
 	a.noteFrozen(ctx, api, one.ServicesView)
@@ -95,8 +92,8 @@ func (a *app) oneService(ctx context.Context, api *httpapi.Client, name string, 
 	return nil
 }
 
-// printServices writes an answer as a whole, a line for each of its items, their names, or a table.
-func printServices[T any](a *app, format string, answer any, items []T, names []string, shown func() *table) error {
+// printList writes an answer as a whole, a line for each of its items, their names, or a table.
+func printList[T any](a *app, format string, answer any, items []T, names []string, shown func() *table) error {
 	switch format {
 	case formatJSON, formatYAML:
 		return a.document(format, answer)
@@ -108,11 +105,7 @@ func printServices[T any](a *app, format string, answer any, items []T, names []
 		}
 		return nil
 	case formatNames:
-		var b strings.Builder
-		for _, name := range names {
-			b.WriteString(clean(name) + "\n")
-		}
-		return a.print(b.String())
+		return a.printNames(names)
 	}
 	return a.print(shown().String())
 }
@@ -134,10 +127,7 @@ func noSuchService(ctx context.Context, api *httpapi.Client, name string, err er
 	}
 	hint := "`heartbeat services` lists the known services"
 	if all, err := api.Services(ctx); err == nil {
-		names := make([]string, len(all.Services))
-		for i, s := range all.Services {
-			names[i] = s.Name
-		}
+		names := serviceNames(all)
 		if near := usertext.Nearest(name, names); near != "" && !strings.ContainsFunc(near, isSpecial) {
 			hint = fmt.Sprintf("did you mean %q?", near)
 		}
@@ -246,4 +236,11 @@ func instanceLabel(service string, i httpapi.ServiceInstance) string {
 // zeroWeight reports whether only its weight keeps traffic from the instance.
 func zeroWeight(i httpapi.ServiceInstance) bool {
 	return i.Weight == 0 && !i.Serving && i.State == gossip.ServicePassing.String()
+}
+
+func serviceNames(all *httpapi.ServicesAnswer) (names []string) {
+	for _, s := range all.Services {
+		names = append(names, s.Name)
+	}
+	return names
 }

@@ -140,8 +140,5 @@ func (a *app) findSession(c *cli.Context, api *httpapi.Client) error {
 	if err != nil {
 		return err
 	}
-	if format := c.String("format"); format != formatText {
-		return a.document(format, s)
-	}
-	return a.print(fmt.Sprintf("%s is at %s, opened %s\n", clean(s.ID), clean(s.Node), ago(a.now(), s.Opened)))
+	return a.show(c.String("format"), s, fmt.Sprintf("%s is at %s, opened %s\n", clean(s.ID), clean(s.Node), ago(a.now(), s.Opened)))
 }

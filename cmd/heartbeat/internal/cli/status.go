@@ -26,11 +26,7 @@ func (a *app) statusCmd() *cli.Command {
 			if err != nil {
 				return err
 			}
-			if format := c.String("format"); format != formatTable {
-				err = a.document(format, s)
-			} else {
-				err = a.print(statusText(a.stdout, s))
-			}
+			err = a.show(c.String("format"), s, statusText(a.stdout, s))
 			// A reader that closes the pipe early must not turn a broken cluster into exit code 0.
 			if !s.OK && (err == nil || isClosedPipe(err)) {
 				return status(exitFailed)

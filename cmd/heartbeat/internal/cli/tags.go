@@ -53,12 +53,9 @@ func (a *app) printTags(c *cli.Context, tags map[string]string, err error) error
 	if err != nil {
 		return err
 	}
-	if format := c.String("format"); format != formatTable {
-		return a.document(format, httpapi.Tags{Tags: tags})
-	}
 	t := newTable(a.stdout, "KEY", "VALUE")
 	for _, k := range slices.Sorted(maps.Keys(tags)) {
 		t.add(plain(clean(k)), plain(clean(tags[k])))
 	}
-	return a.print(t.String())
+	return a.show(c.String("format"), httpapi.Tags{Tags: tags}, t.String())
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"runtime"
@@ -156,10 +157,7 @@ func (a *app) listTasks(c *cli.Context) error {
 func (a *app) taskTable(list []tasks.Status) string {
 	t := newTable(a.stdout, "TASK", "KIND", "USER", "STATE", "STARTED", "RESTARTS", "DETAIL")
 	for _, s := range list {
-		started, detail := "-", s.Problem
-		if !s.Started.IsZero() {
-			started = ago(a.now(), s.Started)
-		}
+		started, detail := ago(a.now(), s.Started), s.Problem
 		if detail == "" && !s.NextRun.IsZero() {
 			detail = "next run " + s.NextRun.Format(time.RFC3339)
 		}
@@ -186,20 +184,7 @@ func (a *app) changeTasks(c *cli.Context, command, name string) error {
 	if err := callControl(c, command, name, &changes, startRunner); err != nil {
 		return err
 	}
-	text := ""
-	for _, part := range []struct {
-		verb  string
-		names []string
-	}{
-		{"stopped", changes.Stopped}, {"restarted", changes.Restarted}, {"started", changes.Started},
-		{"changed after the current run", changes.Deferred},
-	} {
-		if len(part.names) > 0 {
-			text += part.verb + ": " + clean(strings.Join(part.names, ", ")) + "\n"
-		}
-	}
-	if text == "" {
-		text = "no task has changed\n"
-	}
-	return a.print(text)
+	text := changeLine("stopped", changes.Stopped) + changeLine("restarted", changes.Restarted) +
+		changeLine("started", changes.Started) + changeLine("changed after the current run", changes.Deferred)
+	return a.print(cmp.Or(text, "no task has changed\n"))
 }

@@ -98,11 +98,7 @@ func (a *app) tune(c *cli.Context, api *httpapi.Client, since string, minData ti
 		}
 		out.Command = scenarioCommand(file, out.Advice)
 	}
-	if format := c.String("format"); format != formatText {
-		err = a.document(format, out)
-	} else {
-		err = a.print(tuningText(a.stdout, out))
-	}
+	err = a.show(c.String("format"), out, tuningText(a.stdout, out))
 	if (len(out.Pending) > 0 || !out.Enough && len(out.Advice) == 0) && (err == nil || isClosedPipe(err)) {
 		return status(exitFailed)
 	}

@@ -71,11 +71,7 @@ func (a *app) whyCluster(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if format := c.String("format"); format != formatTable {
-		err = a.document(format, answer)
-	} else {
-		err = a.print(clusterTable(a.stdout, answer).String() + clusterText(answer))
-	}
+	err = a.show(c.String("format"), answer, clusterTable(a.stdout, answer).String()+clusterText(answer))
 	if err == nil && !answer.Agree {
 		err = &failure{code: exitFailed, err: fmt.Errorf("the agents do not agree about %q", name),
 			hint: "see one agent's evidence with `heartbeat why NAME --address ADDRESS`"}
