@@ -210,12 +210,9 @@ func (f *following) run(ctx context.Context, api *httpapi.Client) error {
 	}()
 	for idle := time.Tick(idleBeat); ; {
 		f.loop.Renew(requestTime)
-		due, stop := f.nextDue()
 		select {
 		case <-idle:
-			stop()
 		case ev, more := <-events:
-			stop()
 			if !more {
 				if err := <-ended; err != nil || f.failed == 0 {
 					return err
@@ -225,7 +222,7 @@ func (f *following) run(ctx context.Context, api *httpapi.Client) error {
 			if err := f.take(ctx, api, ev); err != nil {
 				return err
 			}
-		case <-due:
+		case <-f.nextDue():
 			if err := f.tellLasting(ctx, api); err != nil {
 				return err
 			}
@@ -298,15 +295,14 @@ func (f *following) sync(ctx context.Context, api *httpapi.Client) (*httpapi.Mem
 	return view, nil
 }
 
-// nextDue is a timer for the next failure that may have lasted long enough; stop releases it.
-func (f *following) nextDue() (due <-chan time.Time, stop func()) {
+// nextDue is a timer for the next failure that may have lasted long enough.
+func (f *following) nextDue() <-chan time.Time {
 	if f.lasting == nil {
-		return nil, func() {}
+		return nil
 	}
 	next := f.lasting.Next()
 	if next.IsZero() {
-		return nil, func() {}
+		return nil
 	}
-	timer := time.NewTimer(max(next.Sub(f.now().Add(f.ahead)), f.away.Sub(f.now())))
-	return timer.C, func() { timer.Stop() }
+	return time.After(max(next.Sub(f.now().Add(f.ahead)), f.away.Sub(f.now())))
 }

@@ -59,10 +59,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *app {
 
 		DisableSliceFlagSeparator: true, // the value of a tag may hold a comma
 	}
-	for c := range walk(a.root.Commands) {
-		c.HideHelp = true
-		c.OnUsageError = onUsageError
-	}
+	applyDefaults(a.root.Commands)
 	return a
 }
 
@@ -81,18 +78,11 @@ func (a *app) run(ctx context.Context, args []string) error {
 	return a.root.RunContext(ctx, inv.normalised())
 }
 
-// walk yields every command below cmds, parents first.
-func walk(cmds []*cli.Command) func(yield func(*cli.Command) bool) {
-	return func(yield func(*cli.Command) bool) {
-		for _, c := range cmds {
-			if !yield(c) {
-				return
-			}
-			for sub := range walk(c.Subcommands) {
-				if !yield(sub) {
-					return
-				}
-			}
-		}
+// applyDefaults gives all commands and subcommands the root's handling of help and usage errors.
+func applyDefaults(cmds []*cli.Command) {
+	for _, c := range cmds {
+		c.HideHelp = true
+		c.OnUsageError = onUsageError
+		applyDefaults(c.Subcommands)
 	}
 }

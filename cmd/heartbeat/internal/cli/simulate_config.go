@@ -38,10 +38,7 @@ func agentOverrides(c *cli.Context) (set []string, note string, err error) {
 	}
 	var ignored []string
 	for _, s := range config.Table() {
-		value, err := settings.Get(s.Key)
-		if err != nil {
-			return nil, "", err
-		}
+		value := s.Get(settings)
 		section, _, _ := strings.Cut(s.Key, ".")
 		streams := s.Key == "network.stream_timeout" && c.String("engine") != composeName
 		switch {

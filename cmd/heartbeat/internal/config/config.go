@@ -129,15 +129,6 @@ func Defaults(profile string) (*Settings, error) {
 	return s, nil
 }
 
-// Get returns the value of a setting as text in which a flag would give it.
-func (s *Settings) Get(key string) (string, error) {
-	d, ok := Lookup(key)
-	if !ok {
-		return "", unknownKey(key)
-	}
-	return d.Get(s), nil
-}
-
 // Origin says where the value of a setting came from, for people: a file's
 // line, a variable, a flag, or "default".
 func (s *Settings) Origin(key string) string {

@@ -98,9 +98,11 @@ func TestPrecedence(t *testing.T) {
 			}
 			got := map[string]string{}
 			for key := range tt.want {
-				if got[key], err = s.Get(key); err != nil {
-					t.Fatal(err)
+				setting, ok := Lookup(key)
+				if !ok {
+					t.Fatal(unknownKey(key))
 				}
+				got[key] = setting.Get(s)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
 				t.Errorf("settings (-want +got):\n%s", diff)
@@ -340,7 +342,7 @@ func TestValuesRoundTrip(t *testing.T) {
 		if err := s.apply(assignment{key: r.Setting.Key, values: []string{r.Value}}); err != nil {
 			t.Errorf("%s: %v", r.Setting.Key, err)
 		}
-		if again, _ := s.Get(r.Setting.Key); again != r.Value {
+		if again := r.Setting.Get(s); again != r.Value {
 			t.Errorf("%s: %q became %q", r.Setting.Key, r.Value, again)
 		}
 	}
