@@ -117,8 +117,7 @@ func (c *Client) Logs(ctx context.Context, level string, handle func(LogLine) er
 
 // resumable tells whether trying again may help.
 func resumable(err error) bool {
-	var refused *APIError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*APIError](err); ok {
 		return refused.Status >= http.StatusInternalServerError
 	}
 	return errors.Is(err, ErrNotReachable) || errors.Is(err, ErrStreamEnded)

@@ -51,8 +51,7 @@ func (s *Server) fullMember(m membership.Member) Member {
 		}
 	}
 	if rtt, ok := s.cfg.Node.RTT(m.Name); ok {
-		ms := millis(rtt)
-		out.RTTMS = &ms
+		out.RTTMS = new(millis(rtt))
 	}
 	return out
 }
@@ -93,8 +92,7 @@ func toEvent(id string, c membership.Change) Event {
 		ev.ConditionBefore = c.ConditionBefore.String()
 	}
 	if c.Kind != membership.ChangeCondition {
-		m := toMember(c.Member)
-		ev.Member = &m
+		ev.Member = new(toMember(c.Member))
 		if c.Before != 0 {
 			ev.Before = c.Before.String()
 		}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -94,7 +95,7 @@ func (s *story) failure() {
 	case end.Via == membership.SourceMemory.String() && end.By == s.why.Node:
 		s.say("It was a member before %s restarted, and has not come back.", s.why.Node)
 	case end.Via == membership.SourceMemory.String():
-		s.say("%s did not observe the failure: it learned of it from %s records, at %s. Ask %s.", s.why.Node, whose(end.By), moment(end.At), whom(end.By))
+		s.say("%s did not observe the failure: it learned of it from %s records, at %s. Ask %s.", s.why.Node, whose(end.By), moment(end.At), cmp.Or(end.By, "a node that was running then"))
 	case c == nil || c.end != end:
 		s.say("%s saw no accusation: another node reported the failure through memberlist.", s.why.Node)
 	default:
@@ -109,13 +110,6 @@ func whose(name string) string {
 		return "another node's"
 	}
 	return name + "'s"
-}
-
-func whom(name string) string {
-	if name == "" {
-		return "a node that was running then"
-	}
-	return name
 }
 
 // accusation tells who began, and who else accused it.

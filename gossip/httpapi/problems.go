@@ -119,8 +119,7 @@ func NotSaved(cause error) error {
 
 // asProblem finds the answer to an error of a handler or of the node.
 func asProblem(err error) *problem {
-	var p *problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*problem](err); ok {
 		return p
 	}
 	detail := err.Error()

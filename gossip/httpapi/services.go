@@ -232,8 +232,7 @@ func timeOrNil(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
 	}
-	t = t.UTC()
-	return &t
+	return new(t.UTC())
 }
 
 func toServiceInstance(i gossip.Instance) ServiceInstance {

@@ -61,8 +61,7 @@ func (v *vitals) look() *sseEvent {
 		}
 		v.rtt[m.Name], out.RTTMS[m.Name] = rtt, nil
 		if rtt != 0 {
-			ms := millis(rtt)
-			out.RTTMS[m.Name] = &ms
+			out.RTTMS[m.Name] = new(millis(rtt))
 		}
 	}
 	// Clients forget who is removed, and so does the stream: who comes back is told anew.

@@ -75,8 +75,7 @@ func (e *Engine) take(ctx context.Context) error {
 func (n *node) take(ctx context.Context) error {
 	return n.persist(ctx, func() error {
 		_, err := n.sidecar.Lease(ctx, leaseTTL)
-		var refused *httpapi.APIError
-		if errors.As(err, &refused) && refused.Type == sidecar.ProblemLease {
+		if refused, ok := errors.AsType[*httpapi.APIError](err); ok && refused.Type == sidecar.ProblemLease {
 			return fmt.Errorf("%w: %w; wait for it to finish, or stop its container", ErrTaken, err)
 		}
 		return err

@@ -112,8 +112,7 @@ func (l *life) follow(ctx context.Context) {
 // gone says that the process has ended, though nobody told it to, when that is
 // why the stream broke.
 func (l *life) gone(ctx context.Context, why error) error {
-	var refused *httpapi.APIError
-	if errors.As(why, &refused) {
+	if _, refused := errors.AsType[*httpapi.APIError](why); refused {
 		return fmt.Errorf("follow the events of %s: %w", l.node.name(), why)
 	}
 	asking, cancel := context.WithTimeout(ctx, time.Second)

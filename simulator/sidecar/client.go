@@ -175,8 +175,7 @@ func (c *Client) Pass(ctx context.Context, notice func(error)) (map[string]strin
 
 // passing tells whether an error at the gate may go away by itself.
 func passing(err error) bool {
-	var refused *httpapi.APIError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*httpapi.APIError](err); ok {
 		return refused.Status == http.StatusConflict || refused.Status >= http.StatusInternalServerError
 	}
 	return errors.Is(err, httpapi.ErrNotReachable)

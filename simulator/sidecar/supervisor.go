@@ -175,8 +175,7 @@ func (s *supervisor) look() (Agent, process, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.ended.IsZero() {
-		ended := s.ended.UTC()
-		out.Ended = &ended
+		out.Ended = new(s.ended.UTC())
 	}
 	return out, p, nil
 }

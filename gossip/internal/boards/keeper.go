@@ -6,6 +6,7 @@ package boards
 import (
 	"bytes"
 	"context"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -154,9 +155,7 @@ func (k *Replicator) Stats() Stats {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s.Bytes = k.store.Size()
-	for kind, slots := range k.store.Kinds {
-		s.Kinds[kind] = slots
-	}
+	maps.Insert(s.Kinds, k.store.Kinds)
 	return s
 }
 

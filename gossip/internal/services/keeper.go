@@ -261,10 +261,7 @@ func (k *Catalog) countLocked(changes []service.Change) {
 		k.changes = make(map[string]uint64)
 	}
 	for _, c := range changes {
-		i := c.After
-		if i == nil {
-			i = c.Before
-		}
+		i := cmp.Or(c.After, c.Before)
 		name := i.Name
 		if _, known := k.changes[name]; !known && len(k.changes) >= maxCounted {
 			name = Beyond

@@ -37,8 +37,7 @@ func (a *app) agentCmd() *cli.Command {
 				Version:  currentBuild().Version,
 				Stderr:   a.stderr,
 			})
-			var unusable *config.Error
-			if errors.As(err, &unusable) {
+			if _, unusable := errors.AsType[*config.Error](err); unusable {
 				return badConfig(err)
 			}
 			if err != nil {

@@ -51,8 +51,7 @@ func (a *app) noteSettings(settings *config.Settings) {
 // badConfig is the failure for a configuration that cannot be used.
 func badConfig(err error) error {
 	f := &failure{code: exitUsage, err: err}
-	var list *config.Error
-	if errors.As(err, &list) && len(list.Problems) > 1 {
+	if list, ok := errors.AsType[*config.Error](err); ok && len(list.Problems) > 1 {
 		f.err = errors.New("the configuration cannot be used:\n  " + strings.ReplaceAll(err.Error(), "\n", "\n  "))
 	}
 	return f

@@ -98,8 +98,7 @@ func finish(ctx context.Context, stderr io.Writer, err error) int {
 func isClosedPipe(err error) bool {
 	// Only our own output is meant: a connection that breaks while it is
 	// written to reports EPIPE, too, but inside a *net.OpError.
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		return errors.Is(path.Err, syscall.EPIPE)
 	}
 	return errors.Is(err, io.ErrClosedPipe)

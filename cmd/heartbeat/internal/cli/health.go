@@ -30,8 +30,7 @@ func (a *app) healthCmd() *cli.Command {
 				}
 				return err
 			})(c)
-			var f *failure
-			if errors.As(err, &f) && f.code != exitUsage {
+			if f, ok := errors.AsType[*failure](err); ok && f.code != exitUsage {
 				f.code = exitFailed
 			}
 			if err != nil {

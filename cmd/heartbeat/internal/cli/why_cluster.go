@@ -122,8 +122,7 @@ func observe(ctx context.Context, api *httpapi.Client, name string) observation 
 	if err != nil {
 		o.err = explain(ctx, api, err)
 		o.Error = o.err.Error()
-		var f *failure
-		if errors.As(o.err, &f) {
+		if f, ok := errors.AsType[*failure](o.err); ok {
 			o.Error = f.err.Error() // what to do next is for one agent, not for a row
 		}
 		return o

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"text/tabwriter"
@@ -30,10 +31,7 @@ func Show(w io.Writer, s *Settings) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(tw, "SETTING\tVALUE\tSOURCE")
 	for _, r := range s.List() {
-		value := r.Value
-		if value == "" {
-			value = "-"
-		}
+		value := cmp.Or(r.Value, "-")
 		source := r.Source
 		if r.Setting.Deprecated != "" {
 			source += " (deprecated)"
