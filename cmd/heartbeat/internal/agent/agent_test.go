@@ -125,7 +125,7 @@ func TestStartErrors(t *testing.T) {
 			s := resolve(t, append(baseSettings("n"), tt.pairs...)...)
 			err := Run(t.Context(), Options{Settings: s, Stderr: &log})
 			blame, ok := errors.AsType[*config.Error](err)
-			if !ok || blame.Problems[0].Key != tt.key {
+			if !ok || !strings.HasPrefix(blame.Problems[0].Err.Error(), tt.key+": ") {
 				t.Fatalf("Run = %v, want an error about %s", err, tt.key)
 			}
 			for _, want := range tt.want {

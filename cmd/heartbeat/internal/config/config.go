@@ -140,10 +140,7 @@ func (s *Settings) Origin(key string) string {
 func (s *Settings) validate() []Problem {
 	var problems []Problem
 	add := func(err error) {
-		key := keyOf(err)
-		p := s.origin[key].problem(err)
-		p.Key = key
-		problems = append(problems, p)
+		problems = append(problems, s.origin[keyOf(err)].problem(err))
 	}
 	for _, d := range table {
 		if err := d.Check(s); err != nil {

@@ -13,8 +13,6 @@ type Problem struct {
 	// HEARTBEAT_PROBE_INTERVAL", "flag --set probe.interval"; empty when the
 	// default itself does not fit.
 	Source string
-	// Key is the setting that it is about, when there is one.
-	Key string
 	// Err says what is wrong.
 	Err error
 

@@ -16,7 +16,6 @@ func (s *Settings) Notes() []Problem {
 	var notes []Problem
 	add := func(key, format string, args ...any) {
 		p := s.origin[key].problem(fmt.Errorf("%s: "+format, append([]any{key}, args...)...))
-		p.Key = key
 		notes = append(notes, p)
 	}
 	for _, d := range table {
@@ -42,9 +41,7 @@ func (s *Settings) Notes() []Problem {
 			s.DNS.Address)
 	}
 	for _, err := range split(s.Gossip.Warnings()) {
-		p := s.origin[keyOf(err)].problem(err)
-		p.Key = keyOf(err)
-		notes = append(notes, p)
+		notes = append(notes, s.origin[keyOf(err)].problem(err))
 	}
 	return notes
 }

@@ -91,7 +91,7 @@ type assignment struct {
 }
 
 func (a assignment) problem(err error) Problem {
-	return Problem{Source: a.source, Key: a.key, Err: err, line: a.line, column: a.column}
+	return Problem{Source: a.source, Err: err, line: a.line, column: a.column}
 }
 
 // build starts from the defaults of the profile that counts in the end and

@@ -79,7 +79,7 @@ func ReadFiles(dir string) (Files, error) {
 		return files, nil
 	}
 	if err != nil {
-		return files, &config.Error{Problems: []config.Problem{{Key: "services.dir", Err: fmt.Errorf("cannot read the service directory: %w", err)}}}
+		return files, &config.Error{Problems: []config.Problem{{Err: fmt.Errorf("cannot read the service directory: %w", err)}}}
 	}
 	var problems []config.Problem
 	read := 0
