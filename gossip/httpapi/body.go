@@ -22,6 +22,17 @@ import (
 // readBody is ReadBody for the node's API.
 func readBody(r *http.Request, out any) error { return ReadBody(r, out, "docs/reference/api.md") }
 
+// readOptionalBody is like readBody, but also accepts a request without a body.
+func readOptionalBody(r *http.Request, out any) error {
+	if r.ContentLength == 0 {
+		return nil
+	}
+	return readBody(r, out)
+}
+
+// readNothing takes a body without fields, or none.
+func readNothing(r *http.Request) error { return readOptionalBody(r, &struct{}{}) }
+
 // ReadBody decodes the request body, a single JSON object without unknown fields, into out. docs names the page that
 // describes the fields. Its errors are problems for the client, and never quote the body, which may contain a key.
 func ReadBody(r *http.Request, out any, docs string) error {

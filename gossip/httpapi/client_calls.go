@@ -49,20 +49,17 @@ func (f Filter) Matcher() (func(Member) bool, error) {
 
 // Members returns the members that match the filter, sorted by name.
 func (c *Client) Members(ctx context.Context, filter Filter) (*Members, error) {
-	var out Members
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/members", filter.query(), nil, &out))
+	return fetch[Members](ctx, c, c.timeout, http.MethodGet, "/v1/members", filter.query(), nil)
 }
 
 // Member returns one member. If it is unknown, the error matches ErrNoSuchMember.
 func (c *Client) Member(ctx context.Context, name string) (*MemberAnswer, error) {
-	var out MemberAnswer
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/members/"+pathSegment(name), nil, nil, &out))
+	return fetch[MemberAnswer](ctx, c, c.timeout, http.MethodGet, "/v1/members/"+pathSegment(name), nil, nil)
 }
 
 // Info returns a summary of the node.
 func (c *Client) Info(ctx context.Context) (*Info, error) {
-	var out Info
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/info", nil, nil, &out))
+	return fetch[Info](ctx, c, c.timeout, http.MethodGet, "/v1/info", nil, nil)
 }
 
 // Journal returns the history of one member, or of all when member is empty.
@@ -71,34 +68,29 @@ func (c *Client) Journal(ctx context.Context, member string) (*Journal, error) {
 	if member != "" {
 		q.Set("member", member)
 	}
-	var out Journal
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/journal", q, nil, &out))
+	return fetch[Journal](ctx, c, c.timeout, http.MethodGet, "/v1/journal", q, nil)
 }
 
 // History returns the state changes of all members during the last period, as far back as the agent has them, which is
 // at most an hour.
 func (c *Client) History(ctx context.Context, last time.Duration) (*History, error) {
-	var out History
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/history", url.Values{"for": {last.String()}}, nil, &out))
+	return fetch[History](ctx, c, c.timeout, http.MethodGet, "/v1/history", url.Values{"for": {last.String()}}, nil)
 }
 
 // Why explains a member's state. If neither the view nor the journal has the name, the error matches ErrNoSuchMember.
 func (c *Client) Why(ctx context.Context, name string) (*Why, error) {
-	var out Why
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/why/"+pathSegment(name), nil, nil, &out))
+	return fetch[Why](ctx, c, c.timeout, http.MethodGet, "/v1/why/"+pathSegment(name), nil, nil)
 }
 
 // Partitions has the node ask all members for their view digests, and groups them by view.
 func (c *Client) Partitions(ctx context.Context) (*Partitions, error) {
-	var out Partitions
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodGet, "/v1/partitions", nil, nil, &out))
+	return fetch[Partitions](ctx, c, max(c.timeout, slowTimeout), http.MethodGet, "/v1/partitions", nil, nil)
 }
 
 // Join makes the node join through the seeds. It succeeds when one answered;
 // when none did, the *APIError has Failed set.
 func (c *Client) Join(ctx context.Context, seeds []string) (*JoinAnswer, error) {
-	var out JoinAnswer
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/join", nil, JoinRequest{Seeds: seeds}, &out))
+	return fetch[JoinAnswer](ctx, c, max(c.timeout, slowTimeout), http.MethodPost, "/v1/join", nil, JoinRequest{Seeds: seeds})
 }
 
 // Leave makes the node leave gracefully. The agent then exits.
@@ -109,8 +101,7 @@ func (c *Client) Leave(ctx context.Context) error {
 
 // Reload makes the agent reload its configuration, and returns what changed.
 func (c *Client) Reload(ctx context.Context) (*ReloadAnswer, error) {
-	var out ReloadAnswer
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/reload", nil, struct{}{}, &out))
+	return fetch[ReloadAnswer](ctx, c, max(c.timeout, slowTimeout), http.MethodPost, "/v1/reload", nil, struct{}{})
 }
 
 // ForceLeave turns a failed member into one that has left; prune removes it
@@ -183,4 +174,10 @@ func answer[T any](out *T, err error) (*T, error) {
 		return nil, err
 	}
 	return out, nil
+}
+
+// fetch is like Client.call, but returns the decoded response.
+func fetch[T any](ctx context.Context, c *Client, timeout time.Duration, method, path string, query url.Values, in any) (*T, error) {
+	var out T
+	return answer(&out, c.call(ctx, timeout, method, path, query, in, &out))
 }

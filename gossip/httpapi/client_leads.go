@@ -7,14 +7,12 @@ import (
 
 // Leads returns the leads, their leaders and the voters, as the node knows them.
 func (c *Client) Leads(ctx context.Context) (*LeadsAnswer, error) {
-	var out LeadsAnswer
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/leads", nil, nil, &out))
+	return fetch[LeadsAnswer](ctx, c, c.timeout, http.MethodGet, "/v1/leads", nil, nil)
 }
 
 // NameVoters bootstraps or reconfigures the Raft voters.
 func (c *Client) NameVoters(ctx context.Context, req VotersRequest) (*LeadsAnswer, error) {
-	var out LeadsAnswer
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/leads/voters", nil, req, &out))
+	return fetch[LeadsAnswer](ctx, c, max(c.timeout, slowTimeout), http.MethodPost, "/v1/leads/voters", nil, req)
 }
 
 // HoldLead campaigns for a lead and renews it until ctx ends. It calls handle with each event, in order, until ctx
@@ -43,8 +41,7 @@ func (c *Client) ReleaseLead(ctx context.Context, name string, req ReleaseReques
 // MoveLead asks the leader to hand over to the node to, or to any candidate if to is empty. It returns the lead with
 // its new leader.
 func (c *Client) MoveLead(ctx context.Context, name, to string) (*Lead, error) {
-	var out Lead
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, leadPath(name, "move"), nil, MoveRequest{To: to}, &out))
+	return fetch[Lead](ctx, c, max(c.timeout, slowTimeout), http.MethodPost, leadPath(name, "move"), nil, MoveRequest{To: to})
 }
 
 // StartRun records that the leader starts a run of a scheduled job, unless a run already covers the invocation.

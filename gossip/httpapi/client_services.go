@@ -20,8 +20,7 @@ type ServiceOptions struct {
 
 // Services returns all services with their counts, sorted by name.
 func (c *Client) Services(ctx context.Context) (*ServicesAnswer, error) {
-	var out ServicesAnswer
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/services", nil, nil, &out))
+	return fetch[ServicesAnswer](ctx, c, c.timeout, http.MethodGet, "/v1/services", nil, nil)
 }
 
 // Service returns the instances of one service. If it is unknown, the error matches ErrNoSuchService.
@@ -36,6 +35,5 @@ func (c *Client) Service(ctx context.Context, name string, opts ServiceOptions) 
 	if opts.Prefer != "" {
 		q.Set("prefer", opts.Prefer)
 	}
-	var out ServiceAnswer
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/services/"+pathSegment(name), q, nil, &out))
+	return fetch[ServiceAnswer](ctx, c, c.timeout, http.MethodGet, "/v1/services/"+pathSegment(name), q, nil)
 }

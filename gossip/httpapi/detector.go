@@ -16,8 +16,7 @@ type Detector struct {
 
 // Detector returns the agent's failure detection settings.
 func (c *Client) Detector(ctx context.Context) (*Detector, error) {
-	var out Detector
-	return answer(&out, c.call(ctx, c.timeout, http.MethodGet, "/v1/detector", nil, nil, &out))
+	return fetch[Detector](ctx, c, c.timeout, http.MethodGet, "/v1/detector", nil, nil)
 }
 
 func (s *Server) getDetector(w http.ResponseWriter, _ *http.Request) error {

@@ -366,10 +366,7 @@ func afterOf(st Statement) time.Duration {
 
 // inWords is what an entry says.
 func inWords(e *JournalEntry) string {
-	if e.Note == "" {
-		return strings.TrimSpace(e.Kind + " " + e.By)
-	}
-	return e.Note
+	return cmp.Or(e.Note, strings.TrimSpace(e.Kind+" "+e.By))
 }
 
 func moment(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }

@@ -140,10 +140,7 @@ func (s *Server) postJoin(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return joinProblem(result, err)
 	}
-	joined := result.Joined
-	if joined == nil {
-		joined = []string{}
-	}
+	joined := append([]string{}, result.Joined...) // lists are never null
 	return s.acknowledge(w, r, JoinAnswer{Joined: joined, Failed: toFailures(result.Failed)})
 }
 
@@ -173,10 +170,8 @@ func joinProblem(result gossip.JoinResult, err error) error {
 // postLeave lets the node leave even when the client goes away meanwhile: half
 // a leave would be a failure to the others.
 func (s *Server) postLeave(w http.ResponseWriter, r *http.Request) error {
-	if r.ContentLength != 0 {
-		if err := readBody(r, &struct{}{}); err != nil {
-			return err
-		}
+	if err := readNothing(r); err != nil {
+		return err
 	}
 	if err := TakeTime(w); err != nil {
 		return err
@@ -208,10 +203,8 @@ func (s *Server) postLeave(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) postReload(w http.ResponseWriter, r *http.Request) error {
-	if r.ContentLength != 0 {
-		if err := readBody(r, &struct{}{}); err != nil {
-			return err
-		}
+	if err := readNothing(r); err != nil {
+		return err
 	}
 	if s.cfg.Reload == nil {
 		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this agent has no configuration to reload", "restart it with other settings")

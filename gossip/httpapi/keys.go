@@ -92,10 +92,8 @@ func (s *Server) getClusterKeys(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) postRotate(w http.ResponseWriter, r *http.Request) error {
 	var req RotateRequest
-	if r.ContentLength != 0 {
-		if err := readBody(r, &req); err != nil {
-			return err
-		}
+	if err := readOptionalBody(r, &req); err != nil {
+		return err
 	}
 	manager, err := s.rotation(w)
 	if err != nil {
@@ -158,13 +156,11 @@ func unfinishedRotation(result rotation.Result) *problem {
 
 // ClusterKeys asks every member for the IDs of its keys.
 func (c *Client) ClusterKeys(ctx context.Context) (*ClusterKeys, error) {
-	var out ClusterKeys
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodGet, "/v1/keys/cluster", nil, nil, &out))
+	return fetch[ClusterKeys](ctx, c, max(c.timeout, slowTimeout), http.MethodGet, "/v1/keys/cluster", nil, nil)
 }
 
 // RotateKey replaces the gossip key on all members, or resumes an interrupted rotation. If it has to stop, the error
 // has the type ProblemRotation and the cluster keeps working.
 func (c *Client) RotateKey(ctx context.Context, req RotateRequest) (*Rotation, error) {
-	var out Rotation
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/keys/rotate", nil, req, &out))
+	return fetch[Rotation](ctx, c, max(c.timeout, slowTimeout), http.MethodPost, "/v1/keys/rotate", nil, req)
 }

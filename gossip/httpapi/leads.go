@@ -347,10 +347,8 @@ func toLeadEvent(name string, ev election.Event, by clock.Clock) LeadEvent {
 }
 
 func (s *Server) postLeadBeat(w http.ResponseWriter, r *http.Request) error {
-	if r.ContentLength != 0 {
-		if err := readBody(r, &struct{}{}); err != nil {
-			return err
-		}
+	if err := readNothing(r); err != nil {
+		return err
 	}
 	k, err := s.leading()
 	if err != nil {
@@ -408,10 +406,8 @@ func (s *Server) postRelease(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Server) postMove(w http.ResponseWriter, r *http.Request) error {
 	var req MoveRequest
-	if r.ContentLength != 0 {
-		if err := readBody(r, &req); err != nil {
-			return err
-		}
+	if err := readOptionalBody(r, &req); err != nil {
+		return err
 	}
 	return s.askVoters(w, r, func(ctx context.Context, k *election.Manager) (any, error) {
 		a, err := k.Move(ctx, r.PathValue("name"), req.To)

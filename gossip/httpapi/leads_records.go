@@ -202,10 +202,8 @@ func (s *Server) postOverride(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) postForgetLead(w http.ResponseWriter, r *http.Request) error {
-	if r.ContentLength != 0 {
-		if err := readBody(r, &struct{}{}); err != nil {
-			return err
-		}
+	if err := readNothing(r); err != nil {
+		return err
 	}
 	return s.writeRecord(w, r, 0, lead.Write{Op: lead.Forget})
 }

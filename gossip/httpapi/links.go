@@ -111,20 +111,17 @@ type Pause struct {
 
 // Links returns what the members know about their links. The agent waits a few seconds for those that do not respond.
 func (c *Client) Links(ctx context.Context) (*Links, error) {
-	var out Links
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodGet, "/v1/links", nil, nil, &out))
+	return fetch[Links](ctx, c, max(c.timeout, slowTimeout), http.MethodGet, "/v1/links", nil, nil)
 }
 
 // ProbeLinks has every member test its links now, which takes up to a minute.
 func (c *Client) ProbeLinks(ctx context.Context) (*Links, error) {
-	var out Links
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodPost, "/v1/links/probe", nil, struct{}{}, &out))
+	return fetch[Links](ctx, c, max(c.timeout, slowTimeout), http.MethodPost, "/v1/links/probe", nil, struct{}{})
 }
 
 // Measurements returns the pauses, loss and round-trip times of all members.
 func (c *Client) Measurements(ctx context.Context) (*Measurements, error) {
-	var out Measurements
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodGet, "/v1/measurements", nil, nil, &out))
+	return fetch[Measurements](ctx, c, max(c.timeout, slowTimeout), http.MethodGet, "/v1/measurements", nil, nil)
 }
 
 func (s *Server) linksAPI() capability {

@@ -249,14 +249,6 @@ func (s *Server) postUndrain(r *http.Request, own OwnServices) (any, error) {
 	return ServiceNames{append([]string{}, names...)}, err
 }
 
-// readNothing takes a body without fields, or none.
-func readNothing(r *http.Request) error {
-	if r.ContentLength == 0 {
-		return nil
-	}
-	return readBody(r, &struct{}{})
-}
-
 // readSpan reads a duration of a body; without one it is 0.
 func readSpan(field, text string, least, most time.Duration) (time.Duration, error) {
 	if text == "" {

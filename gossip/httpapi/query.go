@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -41,10 +42,7 @@ func readQuery(raw string, known ...string) (url.Values, error) {
 func clip(text string) string { return text[:min(len(text), 64)] }
 
 func orNone(names []string) string {
-	if len(names) == 0 {
-		return "none"
-	}
-	return strings.Join(names, ", ")
+	return cmp.Or(strings.Join(names, ", "), "none")
 }
 
 // memberFilter is a Filter ready for use.

@@ -92,8 +92,7 @@ type UnhealthyInstance struct {
 
 // Status returns the problems of the whole cluster. The agent waits a few seconds for members that do not respond.
 func (c *Client) Status(ctx context.Context) (*Status, error) {
-	var out Status
-	return answer(&out, c.call(ctx, max(c.timeout, slowTimeout), http.MethodGet, "/v1/status", nil, nil, &out))
+	return fetch[Status](ctx, c, max(c.timeout, slowTimeout), http.MethodGet, "/v1/status", nil, nil)
 }
 
 func (s *Server) statusAPI() capability {

@@ -24,8 +24,7 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) error {
 		why.Evidence[i] = toEntry(e)
 	}
 	if known {
-		member := s.fullMember(m)
-		why.Member = &member
+		why.Member = new(s.fullMember(m))
 		if c, ok := node.Case(name); ok {
 			why.Rules = toRules(c)
 		}
@@ -62,10 +61,7 @@ func atOneMoment(node Node, name string) (*membership.View, []membership.Entry) 
 }
 
 func toRules(c membership.Case) *Rules {
-	witnesses := c.Witnesses
-	if witnesses == nil {
-		witnesses = []string{}
-	}
+	witnesses := append([]string{}, c.Witnesses...) // lists are never null
 	return &Rules{Witnesses: witnesses, Quorum: c.Quorum, PatienceMS: millis(c.Patience), StallMS: millis(c.Stall), Majority: c.Majority}
 }
 
