@@ -93,8 +93,8 @@ func spawn(ctx context.Context, command, env []string, j job, passed func(time.D
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stdin = bytes.NewReader(input)
-	var complaints bytes.Buffer
-	cmd.Stderr = &limitedWriter{w: &complaints, left: 64 << 10}
+	complaints := &limitedWriter{limit: 64 << 10}
+	cmd.Stderr = complaints
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return none, fmt.Errorf("seed %d: %w", j.Seed, err)
@@ -111,7 +111,7 @@ func spawn(ctx context.Context, command, env []string, j job, passed func(time.D
 	case result != nil:
 		return *result, nil
 	case waitErr != nil:
-		return none, fmt.Errorf("seed %d: its process exited early: %w\n%s", j.Seed, waitErr, strings.TrimSpace(complaints.String()))
+		return none, fmt.Errorf("seed %d: its process exited early: %w\n%s", j.Seed, waitErr, strings.TrimSpace(string(complaints.kept)))
 	}
 	return none, fmt.Errorf("seed %d: %w", j.Seed, readErr)
 }
@@ -144,15 +144,11 @@ func listen(out io.Reader, passed func(time.Duration)) (*oracle.RunResult, error
 
 // limitedWriter keeps the beginning of what is written.
 type limitedWriter struct {
-	w    io.Writer
-	left int
+	kept  []byte
+	limit int
 }
 
 func (l *limitedWriter) Write(p []byte) (int, error) {
-	n := min(len(p), l.left)
-	l.left -= n
-	if _, err := l.w.Write(p[:n]); err != nil {
-		return 0, err
-	}
+	l.kept = append(l.kept, p[:min(len(p), l.limit-len(l.kept))]...)
 	return len(p), nil
 }

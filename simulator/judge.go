@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash"
 	"slices"
@@ -35,9 +36,7 @@ func (e *Experiment) judge(plan *scenario.Plan) (*oracle.Judge, error) {
 // note keeps the first error: a history that the oracle refuses makes the
 // whole run worthless.
 func (r *recorder) note(err error) {
-	if r.err == nil {
-		r.err = err
-	}
+	r.err = cmp.Or(r.err, err)
 }
 
 // digest adds to the hash what the trace has no line for.

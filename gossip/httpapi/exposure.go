@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -143,12 +144,8 @@ func isLoopback(host string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	for _, ip := range addrs {
-		if !ip.Unmap().IsLoopback() {
-			return false, nil
-		}
-	}
-	return len(addrs) > 0, nil
+	remote := slices.ContainsFunc(addrs, func(ip netip.Addr) bool { return !ip.Unmap().IsLoopback() })
+	return len(addrs) > 0 && !remote, nil
 }
 
 // ReadTokenFile reads a bearer token: one line in a file that other users

@@ -290,8 +290,6 @@ func parseNumber(text string) (uint64, error) {
 	return number, nil
 }
 
-func formatNumber(number uint64) string { return strconv.FormatUint(number, 16) }
-
 var leadStates = map[election.State]string{
 	election.Waiting: LeadWaiting, election.Got: LeadHeld, election.Renewed: LeadRenewed, election.Asked: LeadAsked, election.Lost: LeadLost,
 }
@@ -339,7 +337,7 @@ func toLeadEvent(name string, ev election.Event, by clock.Clock) LeadEvent {
 		out.Backlog = &FenceBacklog{Nodes: ev.Backlog.List()}
 	}
 	if ev.Held.Number != 0 {
-		out.Term, out.Number, out.Stamp, out.Until = ev.Held.Term, formatNumber(ev.Held.Number), ev.Held.Stamp, int64(ev.Held.Until)
+		out.Term, out.Number, out.Stamp, out.Until = ev.Held.Term, strconv.FormatUint(ev.Held.Number, 16), ev.Held.Stamp, int64(ev.Held.Until)
 		out.Clock, out.LeaseMS = by.ID(), millis(ev.Held.Lease)
 		out.LeftMS = millis(max(0, ev.Held.Until-by.Now()))
 	}

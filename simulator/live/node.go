@@ -126,20 +126,15 @@ func (n *node) then(ctx context.Context, do func() error) {
 
 // await keeps what the node is told next from being done before something else is.
 func (n *node) await(ctx context.Context, done <-chan struct{}) {
-	n.then(ctx, func() error {
-		select {
-		case <-done:
-			return nil
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	})
+	n.then(ctx, func() error { return awaitClosed(ctx, done) })
 }
 
 // idle waits until all that the node was told is done.
-func (n *node) idle(ctx context.Context) error {
+func (n *node) idle(ctx context.Context) error { return awaitClosed(ctx, n.queue) }
+
+func awaitClosed(ctx context.Context, c <-chan struct{}) error {
 	select {
-	case <-n.queue:
+	case <-c:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)

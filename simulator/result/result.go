@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"heartbeat/gossip/usertext"
@@ -90,17 +91,9 @@ func (r *Result) Holds() bool {
 	if r.Partial {
 		return false
 	}
-	for _, c := range r.Checks {
-		if !c.Holds {
-			return false
-		}
-	}
-	for _, run := range r.Runs {
-		if run.BrokenOff != "" {
-			return false
-		}
-	}
-	return true
+	failed := slices.ContainsFunc(r.Checks, func(c oracle.Outcome) bool { return !c.Holds })
+	aborted := slices.ContainsFunc(r.Runs, func(run oracle.RunResult) bool { return run.BrokenOff != "" })
+	return !failed && !aborted
 }
 
 // FailingSeed returns a seed that broke an expectation or was aborted.

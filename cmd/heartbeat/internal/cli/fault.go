@@ -230,10 +230,5 @@ func (a *app) showCapabilities(format string, list []kernelfault.Capability) err
 }
 
 func works(list []kernelfault.Capability, name string) bool {
-	for _, c := range list {
-		if c.Name == name {
-			return c.OK
-		}
-	}
-	return false
+	return slices.ContainsFunc(list, func(c kernelfault.Capability) bool { return c.Name == name && c.OK })
 }

@@ -95,12 +95,17 @@ func brief(d Setting, s *Settings) string {
 	if d.Kind != "duration" {
 		return value
 	}
+	return ShortDuration(value)
+}
+
+// ShortDuration removes the zero units from the end of a time.Duration's text: 25h, not 25h0m0s.
+func ShortDuration(text string) string {
 	for _, zero := range []string{"m0s", "h0m"} {
-		if strings.HasSuffix(value, zero) {
-			value = value[:len(value)-2]
+		if strings.HasSuffix(text, zero) {
+			text = text[:len(text)-2]
 		}
 	}
-	return value
+	return text
 }
 
 // wrap breaks a text into lines of at most that many characters, unless a word

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -261,12 +262,8 @@ func CheckID(id string) error {
 // isHostName rejects a numeric last label, which is usually a mistyped IP address.
 func isHostName(host string) bool {
 	labels := strings.Split(host, ".")
-	for _, label := range labels {
-		if !isWord(label, 63, "-_") {
-			return false
-		}
-	}
-	return len(host) <= 253 && strings.Trim(labels[len(labels)-1], "0123456789") != ""
+	malformed := slices.ContainsFunc(labels, func(label string) bool { return !isWord(label, 63, "-_") })
+	return !malformed && len(host) <= 253 && strings.Trim(labels[len(labels)-1], "0123456789") != ""
 }
 
 // isWord reports whether s has 1 to limit ASCII letters, digits and, except at its start, characters from extra.

@@ -91,11 +91,7 @@ func (t *Replicator) Choose(keepers *Placement) bool {
 			}
 		}
 	}
-	for _, name := range slices.Collect(maps.Keys(t.told)) {
-		if k := t.told[name]; len(k.waits)+len(k.has) == 0 {
-			delete(t.told, name)
-		}
-	}
+	maps.DeleteFunc(t.told, func(_ string, k *toldKeeper) bool { return len(k.waits)+len(k.has) == 0 })
 	return len(t.later) > 0
 }
 

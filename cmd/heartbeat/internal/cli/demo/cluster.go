@@ -2,6 +2,7 @@ package demo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,9 +100,7 @@ func (c *cluster) start(ctx context.Context, i int) (*agent, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.seed == "" {
-		c.seed = info.Advertise
-	}
+	c.seed = cmp.Or(c.seed, info.Advertise)
 	return a, nil
 }
 

@@ -148,8 +148,7 @@ func saidBy(names []string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	names = slices.Clone(names)
-	slices.Sort(names)
+	names = slices.Sorted(slices.Values(names))
 	return " (reported by " + plaintext.Clean(strings.Join(names, ", ")) + ")"
 }
 

@@ -6,6 +6,7 @@
 package consul
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -149,9 +150,7 @@ func writeError(w http.ResponseWriter, r *http.Request, p httpapi.Problem) {
 	feature := unsupported[section]
 	switch {
 	case p.Type == httpapi.ProblemNoSuchRoute, p.Type == httpapi.ProblemMethod && feature != "":
-		if feature == "" {
-			feature = "this route"
-		}
+		feature = cmp.Or(feature, "this route")
 		// Not 404, which clients take for an empty result.
 		p.Status, p.Detail, p.Hint = http.StatusNotImplemented, "heartbeat does not support "+feature, "see docs/features/consul.md"
 	case p.Type == httpapi.ProblemUnauthorised:

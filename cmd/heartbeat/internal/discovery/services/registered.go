@@ -156,11 +156,7 @@ func assign[C any](table []setting.Of[C], into *C, given map[string]string) erro
 		if text == "" {
 			continue
 		}
-		err := f.Set(into, text)
-		if err == nil {
-			err = f.Check(into)
-		}
-		if err != nil {
+		if err := cmp.Or(f.Set(into, text), f.Check(into)); err != nil {
 			return fmt.Errorf("%s: %w", f.Key, err)
 		}
 	}

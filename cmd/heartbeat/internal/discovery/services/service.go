@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/base/wait"
+	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/discovery/services/check"
 	"heartbeat/cmd/heartbeat/internal/discovery/services/health"
 	"heartbeat/gossip"
@@ -187,12 +188,4 @@ func (s *service) recheck() {
 }
 
 // short writes a duration without its zeros: 25h, not 25h0m0s.
-func short(d time.Duration) string {
-	text := d.String()
-	for _, zero := range []string{"m0s", "h0m"} {
-		if n := len(text) - len(zero); n > 0 && text[n:] == zero {
-			text = text[:n+1]
-		}
-	}
-	return text
-}
+func short(d time.Duration) string { return config.ShortDuration(d.String()) }
