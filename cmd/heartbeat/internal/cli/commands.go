@@ -1,8 +1,9 @@
 package cli
 
 import (
-	"github.com/urfave/cli/v2"
 	"strings"
+
+	"github.com/urfave/cli/v2"
 )
 
 // commands lists the verbs in the order of help.
