@@ -72,6 +72,9 @@ func (c *Core) wasSilent(r *row) bool {
 	return !r.phase.counts() || r.suspicion != nil && r.suspicion.absent
 }
 
+// movedLately reports whether r's state is so new that peers may still have another.
+func (c *Core) movedLately(r *row) bool { return c.now < r.fact.since+healingRounds*c.roundLength() }
+
 // outdateMark follows news of r from another source than the roll.
 func (c *Core) outdateMark(r *row) {
 	if o := c.rounds.open; o != nil {
@@ -115,7 +118,8 @@ func (c *Core) applyMarks() (backlog bool) {
 		case c.version-start >= batchSize:
 			return true
 		case r.fact.state == Failed:
-			if mark == roll.Present && o.uniform {
+			vouched := o.tagged || !c.movedLately(r) // the first rounds of a split do not compare tags
+			if mark == roll.Present && o.uniform && vouched {
 				returned = append(returned, r)
 			}
 		case mark == roll.Present:
@@ -165,7 +169,8 @@ func (c *Core) noteAbsent(r *row, i int) {
 		s.shared.confirmed = true
 		c.effects = append(c.effects, Confirm{Subject: r.fact.name, Incarnation: s.inc})
 	}
-	s.absent, s.grouped, r.past.hostUp = true, true, r.past.hostUp || a.stalled
+	s.absent, r.past.hostUp = true, r.past.hostUp || a.stalled
+	s.grouped = s.grouped || a.stalled || !o.trailing // a host that dies after the event keeps its witnesses
 	r.lost = r.lost || a.rounds > 1 && !a.stalled
 }
 

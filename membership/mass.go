@@ -26,6 +26,7 @@ type massFailure struct {
 	until          time.Duration
 	killsUntil     time.Duration // a witness has recently been refused
 	waveUntil      time.Duration
+	splitUntil     time.Duration // many suspects have recently outlasted a round
 	returns        []comeback    // of different members, latest last; at most massSize
 	refusing       int           // suspects whose hosts have refused a witness, as of the open round
 	congestedUntil time.Duration // never while the owner is congested; 0 if it has not been
@@ -130,7 +131,7 @@ func (c *Core) getsWitnesses(s *suspicion) bool {
 	switch {
 	case s.refused, s.anyRefusal() && c.mass.refusing < massSize:
 		return true
-	case s.absent, c.manySuspects():
+	case s.absent && s.grouped, c.manySuspects():
 		return false
 	}
 	return !c.inMassFailure() || !s.grouped && !c.manyRefutations() || c.now < c.mass.killsUntil

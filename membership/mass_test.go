@@ -463,3 +463,16 @@ func TestEachSplitOverturnsOnce(t *testing.T) {
 		z.accuse(massSize, z.members-1)
 	}
 }
+
+// Rule 14: the other side of a split may have reached its verdicts, although this one has not.
+func TestChangedTagsCountFromTheThirdRound(t *testing.T) {
+	z := loseThird(t, 20)
+	z.result = func(p *Probed) { p.Postponed = true }
+	z.step(Updated{Name: "n0", Tags: map[string]string{"role": "replica"}, Life: 1, Rolls: true})
+	for i, want := range []bool{false, false, true} {
+		z.pass(3 * time.Second)
+		if got := z.core.rounds.open.sheet.Disputed(); got != want || z.failed() > 0 {
+			t.Errorf("round %d: the rosters differ: %v; %d have failed", i+1, got, z.failed())
+		}
+	}
+}

@@ -148,7 +148,7 @@ func (c *Core) reportReachability(r *row) {
 	kind, why := EntryReachable, reason.Reachable
 	if r.fact.unreachable() {
 		kind, why = EntryUnreachable, reason.Unreachable
-		if !c.getsWitnesses(r.suspicion) {
+		if r.suspicion.absent || !c.getsWitnesses(r.suspicion) {
 			why = reason.UnreachableInMass
 		}
 	}

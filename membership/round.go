@@ -61,6 +61,7 @@ type round struct {
 	previous *round // nil if this one continues none
 	uniform  bool   // all members take part, so the roll can replace memberlist's gossip about them
 	trailing bool   // it continues an event that is over for this node
+	tagged   bool   // it is uniform, and its checksums include changed tags and addresses; see newSheet
 
 	done     map[*row]bool // this node has newer information than their marks
 	outside  int           // listed members that are known not to be present, as of the latest marks that have spread
@@ -169,6 +170,9 @@ func (c *Core) newSheet(number roll.Round, roster []*row) *roll.Sheet {
 // the checksum, because gossip in flight would then hide marks in any mass failure.
 func (c *Core) splitBegan(roster []*row) time.Duration {
 	first, lost, healing := time.Duration(never), 0, false
+	if c.now < c.mass.splitUntil { // the other side may have reached its verdicts, although this one has not
+		first, healing = c.mass.splitUntil-togetherWithin, true
+	}
 	for _, r := range roster {
 		returned := r.past.back != 0 && c.now-r.past.back < togetherWithin
 		if r.past.fellAt != 0 && (r.fact.state == Failed || returned) {
@@ -188,8 +192,12 @@ func (c *Core) beginRound(number roll.Round, roster []*row) {
 		sheet: c.newSheet(number, roster), roster: roster, began: c.now, uniform: allTakePart(roster),
 		previous: before, roundProbes: roundProbes{probed: map[*row]bool{}}, done: map[*row]bool{},
 	}
-	eventOver := c.table.counts[Suspect] <= 1 && c.table.counts[Failed] < massSize
+	eventOver := c.table.counts[Suspect] < massSize && c.table.counts[Failed] < massSize
 	o.trailing = eventOver && number == c.rounds.latest.Next()
+	o.tagged = o.uniform && c.splitBegan(roster) != never
+	if before != nil && c.manySuspects() && c.now >= c.mass.splitUntil { // it applies from the third round
+		c.mass.splitUntil = before.began + togetherWithin
+	}
 	o.self = o.index(c.self)
 	o.sheet.Raise(o.self, roll.Present)
 	if before == nil {

@@ -132,7 +132,8 @@ func (c *Core) probeForMark(r *row, reserved bool) int {
 
 func (c *Core) probeInRound(r *row, why purpose, reserved bool) bool {
 	same := func(p pendingProbe) bool { return p.subject == r.fact.name && p.purpose >= asFinal }
-	if len(c.probing) >= maxProbes || slices.ContainsFunc(c.probing, same) {
+	single := c.rounds.open.trailing && r.fact.state == Suspect && !r.suspicion.grouped // its final probe would wait
+	if single || len(c.probing) >= maxProbes || slices.ContainsFunc(c.probing, same) {
 		return false
 	}
 	v := c.cfg.Verdicts
@@ -241,10 +242,20 @@ func (c *Core) probedInRound(index int, in Probed) {
 	}
 }
 
-// mark records this node's own finding.
+// mark records this node's own finding. A member that returns from a split marks itself or refutes: its answer says
+// nothing about its tags, and peers that have failed it would restore the old ones.
 func (c *Core) mark(r *row, m roll.Mark) {
 	o := c.rounds.open
-	if i := o.index(r); i >= 0 && !o.done[r] {
+	wasCutOff := !r.past.hostUp && (r.fact.state == Suspect || c.movedLately(r))
+	switch i, heals := o.index(r), m == roll.Present && o.tagged && wasCutOff; {
+	case i < 0, o.done[r]:
+	case heals && o.sheet.Mark(i) == roll.Unknown:
+		c.noteContact(c.wasSilent(r))
+		c.endAbsence(r)
+		if r.fact.state == Suspect && o.sheet.Disputed() {
+			c.sendAccusation(r)
+		}
+	default:
 		raised := o.sheet.Raise(i, m)
 		c.noteContact(raised && m == roll.Present && c.wasSilent(r))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,6 +23,8 @@ func TestMemberReturnsFromASplitWithItsCurrentTags(t *testing.T) {
 		{"before any suspicion", time.Second / 10, 30 * time.Second},
 		{"after the verdicts", 20 * time.Second, 30 * time.Second},
 		{"among suspicions", 5 * time.Second, 20 * time.Second},
+		{"in a split of 8s", 5 * time.Second, 8 * time.Second},
+		{"in a split of 10s", 5 * time.Second, 10 * time.Second},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			runLinks(t, 14, 1, "", fmt.Sprintf("for: %v, partition: {groups: [n9..n14]}", tc.heal), func(r linkRun) {
@@ -31,21 +34,34 @@ func TestMemberReturnsFromASplitWithItsCurrentTags(t *testing.T) {
 				if _, err := r.nodes[13].current().UpdateTags(ctx, map[string]string{"role": "replica"}, nil); err != nil {
 					t.Error(err)
 				}
-				w, returned := r.nodes[0].current().Watch(0), false
-				for ev, err := w.Next(ctx); err == nil; ev, err = w.Next(ctx) {
-					if ev.Change.Kind == membership.ChangeJoined && ev.Change.Member.Name == "n14" {
-						returned = true
-						if ev.Change.Member.Tags["role"] != "replica" {
-							t.Errorf("n14 has returned with the tags %v", ev.Change.Member.Tags)
-						}
-					}
+				var observers sync.WaitGroup
+				for _, n := range r.nodes[:8] {
+					observers.Go(func() { awaitReplica(ctx, t, n.current()) })
 				}
-				if !returned {
-					t.Error("n14 has not returned")
-				}
+				observers.Wait()
 			})
 		})
 	}
+}
+
+// awaitReplica waits until the node lists n14 with its new tags. A short split may end before the node has failed it.
+// If memberlist still holds the failed member, its alive message causes a join and an update at the same instant.
+func awaitReplica(ctx context.Context, t *testing.T, node *gossip.Node) {
+	var stale membership.Change
+	w := node.Watch(0)
+	for ev, err := w.Next(ctx); err == nil; ev, err = w.Next(ctx) {
+		switch m := ev.Change.Member; {
+		case m.Name != "n14":
+		case m.State == membership.Alive && m.Tags["role"] == "replica":
+			if !stale.At.IsZero() && ev.Change.At.After(stale.At) {
+				t.Errorf("n14 had its old tags for %v: %s", ev.Change.At.Sub(stale.At), stale.Reason)
+			}
+			return
+		case ev.Change.Kind == membership.ChangeJoined:
+			stale = ev.Change
+		}
+	}
+	t.Error("n14 has not returned with its new tags")
 }
 
 // A program that reads only the field unknown must reopen a session whose client may have been beyond the split.
