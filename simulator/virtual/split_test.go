@@ -36,7 +36,7 @@ func TestMemberReturnsFromASplitWithItsCurrentTags(t *testing.T) {
 				}
 				var observers sync.WaitGroup
 				for _, n := range r.nodes[:8] {
-					observers.Go(func() { awaitReplica(ctx, t, n.current()) })
+					observers.Go(func() { awaitReplica(ctx, t, n.current(), tc.heal <= 10*time.Second) })
 				}
 				observers.Wait()
 			})
@@ -46,13 +46,16 @@ func TestMemberReturnsFromASplitWithItsCurrentTags(t *testing.T) {
 
 // awaitReplica waits until the node lists n14 with its new tags. A short split may end before the node has failed it.
 // If memberlist still holds the failed member, its alive message causes a join and an update at the same instant.
-func awaitReplica(ctx context.Context, t *testing.T, node *gossip.Node) {
+func awaitReplica(ctx context.Context, t *testing.T, node *gossip.Node, short bool) {
 	var stale membership.Change
 	w := node.Watch(0)
 	for ev, err := w.Next(ctx); err == nil; ev, err = w.Next(ctx) {
 		switch m := ev.Change.Member; {
 		case m.Name != "n14":
 		case m.State == membership.Alive && m.Tags["role"] == "replica":
+			if !short && ev.Change.Kind != membership.ChangeJoined {
+				t.Errorf("the new tags came with %v, and not with the return of n14", ev.Change.Kind)
+			}
 			if !stale.At.IsZero() && ev.Change.At.After(stale.At) {
 				t.Errorf("n14 had its old tags for %v: %s", ev.Change.At.Sub(stale.At), stale.Reason)
 			}
