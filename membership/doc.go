@@ -26,7 +26,8 @@
 // # Other terms
 //
 //   - The subject is the member that a probe or a message is about.
-//   - Witnesses are members, chosen by hashing, that probe a suspect; together they are its panel. They also send control
+//   - Witnesses are members, chosen by hashing, that probe a suspect; together they are its panel. They also send
+// control
 //     probes to other members, to rule out a fault of their own. A testimony reports that the subject was silent.
 //   - The owner is the program that feeds the core and executes its effects: swim.Detector.
 //   - A member is held while it is alive or suspect, and gone once it has failed or left.

@@ -159,8 +159,8 @@ func (c *Core) remindThroughHearer(r *row) {
 // reminders is about how many nodes repeat an accusation at a time. A slow suspect must not get it from every member.
 const reminders = 20
 
-// remindSuspect repeats the accusation to a suspect that this node hears, or whose accusation a round may have kept from
-// being gossiped.
+// remindSuspect repeats the accusation to a suspect that this node hears, or whose accusation a round may have kept
+// from being gossiped.
 func (c *Core) remindSuspect(r *row) {
 	s := r.suspicion
 	unaware := s.heardBy(c.cfg.Self) || s.grouped && len(s.testimonies) == 0

@@ -34,8 +34,9 @@ const (
 	repeatsBack = 5
 )
 
-// jobsWorkload invokes jobs on all hosts, as cron would: one with --run, and one with the crontab line of docs/features/lead.md.
-// Every fifth run fails. Before an aimed fault, a third job starts on the victim, so that the fault interrupts it.
+// jobsWorkload invokes jobs on all hosts, as cron would: one with --run, and one with the crontab line of
+// docs/features/lead.md. Every fifth run fails. Before an aimed fault, a third job starts on the victim, so that the
+// fault interrupts it.
 func jobsWorkload() *workload {
 	longRuns := 0
 	return &workload{

@@ -19,8 +19,8 @@ import (
 // kindWrite records that Host attempted a write to the resource of the lead Key under the fencing token Value.
 const kindWrite = "write"
 
-// wakeGrace bounds the one exception in docs/features/lead.md that these faults can cause: a frozen host acts for a moment when
-// it wakes.
+// wakeGrace bounds the one exception in docs/features/lead.md that these faults can cause: a frozen host acts for a
+// moment when it wakes.
 const wakeGrace = time.Second
 
 // leads are named after their leases.
@@ -51,8 +51,8 @@ func leaseOf(lead string) time.Duration {
 	return d
 }
 
-// leaderWorkload runs `heartbeat lead run` for each lease on every host, as the unit in docs/features/lead.md does. The guarded
-// resource is the history itself: it refuses nothing, and a partitioned leader still reaches it.
+// leaderWorkload runs `heartbeat lead run` for each lease on every host, as the unit in docs/features/lead.md does. The
+// guarded resource is the history itself: it refuses nothing, and a partitioned leader still reaches it.
 func leaderWorkload() *workload {
 	var longest time.Duration
 	for _, lead := range leads {

@@ -31,7 +31,8 @@ const (
 	kindRows     = "rows"     // the primary on Host has the rows in Text
 )
 
-// database is the example in docs/features/postgres.md on two of the three first voters, and optionally on a third host.
+// database is the example in docs/features/postgres.md on two of the three first voters, and optionally on a third
+// host.
 type database struct {
 	bin   string
 	hosts []*host

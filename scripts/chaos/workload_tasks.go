@@ -38,7 +38,8 @@ const taskScript = `read -r _ _ _ run _ </proc/$PPID/stat
 due=$(grep -aoE -m1 '[0-9-]{10}T[0-9:]{8}Z' /proc/$run/cmdline) || exit
 printf '\036{"kind":"` + kindTaskStart + `","host":"%s","key":"%s"}\n' "$1" "$due" >>"$2"; sleep 0.3`
 
-// tasksWorkload declares one job on every host, as docs/features/tasks.md does, and leaves the scheduling to the task runner.
+// tasksWorkload declares one job on every host, as docs/features/tasks.md does, and leaves the scheduling to the task
+// runner.
 func tasksWorkload() *workload {
 	return &workload{
 		name: "tasks",

@@ -174,7 +174,8 @@ func pollList(key, hostPattern string, read func() (string, error)) {
 	}
 }
 
-// rollingDeploy restarts three servers as docs/features/services.md says. Like a deploy script, it stops at the first error.
+// rollingDeploy restarts three servers as docs/features/services.md says. Like a deploy script, it stops at the first
+// error.
 func rollingDeploy(c *cluster, r *rand.Rand) (string, func()) {
 	hosts := shuffled(r, c.hosts)[:3]
 	for _, h := range hosts {

@@ -35,8 +35,9 @@ const (
 // vipLease is the lease of the run, or the shortest one that a virtual IP may have.
 func vipLease() time.Duration { return max(*lease, 3*time.Second) }
 
-// vipWorkload holds a virtual IP as docs/features/lead.md does. With --tries 1, a killed `heartbeat address` releases the lead.
-// The client sends each ping to all hosts at once, and their kernels answer, so it also sees a frozen host's address.
+// vipWorkload holds a virtual IP as docs/features/lead.md does. With --tries 1, a killed `heartbeat address` releases
+// the lead. The client sends each ping to all hosts at once, and their kernels answer, so it also sees a frozen host's
+// address.
 func vipWorkload() *workload {
 	holder := func(c *cluster, r *rand.Rand) *host {
 		return named(r, c.hosts, c.history.read().last(kindPong, "").Host)

@@ -59,7 +59,8 @@ func (h *heartbeat) start(m *machine) error {
 		}
 		work = []string{self, "-serve", m.name}
 	}
-	// As the service in docs/features/lead.md, which is started again when it has ended: it does so when the agent is not there yet.
+	// As the service in docs/features/lead.md, which is started again when it has ended: it does so when the agent is
+	// not there yet.
 	_, run := m.start("lead", append([]string{"sh", "-c", `while :; do "$@"; sleep 3; done`, "service",
 		*program, "lead", "run", lead, "--lease", h.setup.lease.String(), "--address", socket(m), "--"}, work...)...)
 	return errors.Join(agent, run)

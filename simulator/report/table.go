@@ -122,7 +122,8 @@ func (g *grid) layOut() (rows [][]gridCell, widths []int, total int) {
 	return rows, widths, total
 }
 
-// table aligns a grid by display width. Columns that do not fit the terminal continue below, beside the first one again.
+// table aligns a grid by display width. Columns that do not fit the terminal continue below, beside the first one
+// again.
 func (s *sheet) table(g *grid) {
 	rows, widths, total := g.layOut()
 	narrow := s.terminal > 0 && total > s.terminal

@@ -246,8 +246,8 @@ func (j *Joiner) listsSoon(ctx context.Context, addr string, joined *atomic.Bool
 	return false
 }
 
-// joinAtDefaultPort tries those seeds again that name no port, after nobody was joined at this node's own one: not where somebody listens at that, who
-// is the one that is meant. It returns what became of all seeds.
+// joinAtDefaultPort tries those seeds again that name no port, after nobody was joined at this node's own one: not
+// where somebody listens at that, who is the one that is meant. It returns what became of all seeds.
 func (j *Joiner) joinAtDefaultPort(ctx context.Context, s search, first JoinResult) JoinResult {
 	s.addrs = nil
 	s.seeds = slices.DeleteFunc(slices.Clone(s.seeds), func(seed string) bool {

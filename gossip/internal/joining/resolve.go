@@ -69,8 +69,8 @@ func (j *Joiner) SeedPort() int {
 	return j.cfg.DefaultPort
 }
 
-// selfCheck returns what recognises this node's own address, also by loopback or any other address of the host when the node listens on all of
-// them. It asks the host for its own once at most, which may have hundreds.
+// selfCheck returns what recognises this node's own address, also by loopback or any other address of the host when the
+// node listens on all of them. It asks the host for its own once at most, which may have hundreds.
 func (j *Joiner) selfCheck() func(netip.AddrPort) bool {
 	if j.cfg.Sockets == nil {
 		return func(addr netip.AddrPort) bool { return addr == j.detector.Address() }

@@ -1,5 +1,5 @@
-// Package agentsim tests docs/reference/guarantees.md on whole agents in virtual time, under overlapping faults. It has only test
-// files, and needs Linux and the runtime of simulator/cmd/overlay. See docs/dev/agent-simulation.md.
+// Package agentsim tests docs/reference/guarantees.md on whole agents in virtual time, under overlapping faults. It has
+// only test files, and needs Linux and the runtime of simulator/cmd/overlay. See docs/dev/agent-simulation.md.
 //
 //   - plan: a seed becomes a plan of workloads and faults.
 //   - search: each plan runs in a child process, and a failing one is shrunk.

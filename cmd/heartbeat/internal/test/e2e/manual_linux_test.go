@@ -91,8 +91,8 @@ func runLeadCommands(sh *readerShell) {
 	sh.follow(manualStep{"ip -brief address | sort", "eth0... 10.0.0.9/24 fd00::9/64 ... eth1... 192.0.2.9/24 ..."})
 }
 
-// checkShopTasks validates the declarations of docs/features/tasks.md, with the template of docs/features/traffic.md. Only the reader's
-// user, programs and nginx directory are replaced.
+// checkShopTasks validates the declarations of docs/features/tasks.md, with the template of docs/features/traffic.md.
+// Only the reader's user, programs and nginx directory are replaced.
 func checkShopTasks(sh *readerShell) {
 	t := sh.t
 	tasks := pageFile(t, "features/tasks.md", "shop.yaml", "user: shop", "user: root", "/etc/nginx/conf.d", t.TempDir(),

@@ -129,7 +129,8 @@ func (d installedData) intact(old bool) {
 	d.shows("heartbeat leads -o json", `"leads": true`)
 }
 
-// downgraded is intact after a downgrade, in which a single node loses its sessions: see docs/reference/older-releases.md.
+// downgraded is intact after a downgrade, in which a single node loses its sessions: see
+// docs/reference/older-releases.md.
 func (d installedData) downgraded() {
 	d.t.Helper()
 	d.sh("heartbeat sessions open client --ttl 1h --note cart-17")

@@ -12,9 +12,9 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// Three hosts run the shop of the last release on its packages. They are upgraded one by one, as docs/operate/upgrade.md
-// says, restarted and downgraded again, while a client sends requests to the virtual IP. None of that may move the
-// address, fail a request or lose state.
+// Three hosts run the shop of the last release on its packages. They are upgraded one by one, as
+// docs/operate/upgrade.md says, restarted and downgraded again, while a client sends requests to the virtual IP. None
+// of that may move the address, fail a request or lose state.
 func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	testtier.System(t)
 	source, old := buildCommit(t, lastRelease)

@@ -125,7 +125,8 @@ func (h *shopHost) follow(console string) {
 	}
 }
 
-// TestTutorial runs docs/start/three-hosts.md as printed on three booted hosts, and then does what its last section suggests.
+// TestTutorial runs docs/start/three-hosts.md as printed on three booted hosts, and then does what its last section
+// suggests.
 func TestTutorial(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
