@@ -27,8 +27,7 @@
 //
 //   - The subject is the member that a probe or a message is about.
 //   - Witnesses are members, chosen by hashing, that probe a suspect; together they are its panel. They also send
-// control
-//     probes to other members, to rule out a fault of their own. A testimony reports that the subject was silent.
+//     control probes to other members, to rule out a fault of their own. A testimony reports a silent subject.
 //   - The owner is the program that feeds the core and executes its effects: swim.Detector.
 //   - A member is held while it is alive or suspect, and gone once it has failed or left.
 //   - A member on probation runs, but is shown as failed until it has gone unaccused for a while.
