@@ -76,7 +76,7 @@ func (n *Node) Leave(ctx context.Context) error {
 // awaitOtherLeaves listens for a moment if the whole cluster may be stopping, so that the next run need not wait for
 // members that were only a little slower.
 func (n *Node) awaitOtherLeaves(ctx context.Context, before *membership.View) {
-	ctx, cancel := context.WithDeadline(ctx, before.At().Add(min(joining.Together, 5*n.cfg.GossipInterval)))
+	ctx, cancel := context.WithDeadline(ctx, before.At().Add(min(joining.Linger, 15*n.cfg.GossipInterval)))
 	defer cancel()
 	for joining.LeavesAround(before, n.View()).Incomplete() && n.detector.Context().Err() == nil {
 		if !wait.For(ctx, n.cfg.GossipInterval/4) {

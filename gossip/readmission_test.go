@@ -414,3 +414,21 @@ func TestLaterOfTwoMembersReturnsAlone(t *testing.T) {
 		}
 	}
 }
+
+// A loop stops each member as soon as the one before has exited. The others cannot form a majority without the last.
+func TestLastOfALoopOfStopsReturnsAlone(t *testing.T) {
+	for size := 2; size <= 6; size++ {
+		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
+			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+				r := newRestarts(t, net, size, time.Minute)
+				r.withLeaves = true
+				hosts := []int{0, 1, 2, 3, 4, 5}[:size]
+				r.stop(hosts...)
+				r.cut(size - 1)
+				r.run(hosts...)
+				time.Sleep(time.Minute)
+				r.awaitDeciding(time.Second, size-1)
+			})
+		})
+	}
+}

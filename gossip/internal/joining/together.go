@@ -16,6 +16,9 @@ const (
 	// Together is the longest time between the leaves of members that stop together. The relation is mutual: if A hears
 	// of B's leave that soon after its own, then B cannot have heard of A's any longer before it began to stop.
 	Together = time.Second
+	// Linger is how long a node listens for such leaves. It exceeds Together by the time that its own takes to spread,
+	// so a member that is stopped after this node's exit does not count it as together, and can return alone.
+	Linger = Together + 300*time.Millisecond
 	// Members that left within shutdown before this node count for its side. They count against it for twice as long,
 	// so that two nodes whose periods begin a moment apart cannot both find a majority.
 	shutdown = 10 * time.Second
@@ -46,11 +49,13 @@ func LeavesAround(before, after *membership.View) Leaves {
 	return leaves
 }
 
-// Incomplete reports whether some members stop together with this node, and others may yet do so.
+// Incomplete reports whether the whole cluster may be stopping: some members still run, and others stop together with
+// this node, or have left only one behind.
 func (l Leaves) Incomplete() bool {
-	offsets := slices.Collect(maps.Values(l))
+	left := slices.DeleteFunc(slices.Collect(maps.Values(l)), func(offset time.Duration) bool { return offset == Stayed })
+	stayers := len(l) - len(left)
 	isTogether := func(offset time.Duration) bool { return offset.Abs() <= Together }
-	return slices.Contains(offsets, Stayed) && slices.ContainsFunc(offsets, isTogether)
+	return stayers > 0 && slices.ContainsFunc(left, isTogether) || stayers == 1 && len(left) > 0
 }
 
 // Together reports whether a member of the last run stopped together with this node.
