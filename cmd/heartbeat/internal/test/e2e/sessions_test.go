@@ -296,6 +296,7 @@ func TestStreamingReleaser(t *testing.T) {
 // The cases mostly wait, so all run at once. testdata/netns/pause-sessions.yaml has a host that is unreachable.
 func TestReleasesAreDelivered(t *testing.T) {
 	testtier.System(t)
+	t.Parallel()
 	cases := map[string]func(t *testing.T){
 		"all agents are stopped for 35 s": func(t *testing.T) {
 			c := newSessionCluster(t, 3)
