@@ -61,6 +61,7 @@ func TestRenamedMemberIsNotHeard(t *testing.T) {
 		runVirtual(t, fmt.Sprintf("known before the suspicion=%v", known), func(t *testing.T) {
 			n := start(t, slow("n1"))
 			arrive(t, n, aliveAt(t, "old", 1))
+			time.Sleep(time.Millisecond) // in virtual time; a packet at the instant of the accusation would count
 			eventually(t, func() error { return wantState(n, "old", membership.Alive) })
 			if known {
 				arrive(t, n, aliveAt(t, "new", 1))
