@@ -142,7 +142,9 @@ func (p *simulated) removeAll() {
 	// The faults of the cluster were in its namespaces, which are gone; none was
 	// done to the machine's own.
 	if os.Getuid() == 0 {
-		if out := p.must(time.Minute, program, "fault", "list"); !strings.Contains(out, "no faults") {
+		// --pid omits the partitions of containers, which parallel tests have.
+		out := p.must(time.Minute, program, "fault", "list", "--pid", fmt.Sprint(os.Getpid()))
+		if !strings.Contains(out, "no faults") {
 			p.t.Errorf("the machine itself has faults:\n%s", out)
 		}
 	}
