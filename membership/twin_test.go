@@ -80,6 +80,9 @@ func (w *twin) enter(m *twinMember, s State, since time.Time) {
 	if m.State == s {
 		return
 	}
+	if m.State == Left && !m.ForcedOut { // it has restarted, and asks for no readmission
+		m.stable = true
+	}
 	m.State, m.Since, m.heard, m.ForcedOut = s, since, 0, false
 	if s == Left {
 		m.stable = false
