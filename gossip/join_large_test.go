@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/internal/joining"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
 )
@@ -51,6 +52,28 @@ func TestRestartSkipsSavedMembersThatItLists(t *testing.T) {
 		giveUp := func(_ int, _ time.Duration, err error) { t.Fatal(err) }
 		if result, err := n.Rejoin(t.Context(), nil, saved, giveUp); err != nil || len(result.Joined) == 0 {
 			t.Errorf("it has joined through %v: %v", result.Joined, err)
+		}
+	})
+}
+
+// The seeds and the first saved member have their head start only if no later target takes their slot.
+func TestTargetsAreTriedInOrder(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 1, nil)
+		seeds := make([]string, 2*joining.MaxDials)
+		for i := range seeds {
+			seeds[i] = fmt.Sprintf("10.0.1.%d:7946", i+1)
+			net.Cut(net.Host(hostAddr(1)), net.Host(seeds[i]))
+		}
+		seeds[joining.MaxDials-1] = fleetSeed
+		n := f.start("n2", hostAddr(1), false)
+		defer n.Close()
+		began := time.Now()
+		if _, err := n.Join(t.Context(), seeds); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took >= gossip.LAN().ProbeInterval {
+			t.Errorf("joining took %v: the live seed waited for the slot of a later one", took)
 		}
 	})
 }

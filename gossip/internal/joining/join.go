@@ -311,26 +311,29 @@ func (j *Joiner) tryTargets(ctx context.Context, targets []*SeedError, exchange 
 	var answered sync.Map // by seed
 	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	for _, t := range targets {
-		j.detector.Fork(func() {
+	try := func(t *SeedError) {
+		release := sync.OnceFunc(func() { <-slots })
+		defer release()
+		defer time.AfterFunc(j.cfg.ProbeInterval, release).Stop()
+		if _, ok := answered.Load(t.Seed); ok {
+			outcomes <- nil
+			return
+		}
+		if t.Err = exchange(ctx, t.Addr); t.Err == nil {
+			answered.Store(t.Seed, true)
+		}
+		outcomes <- t
+	}
+	j.detector.Fork(func() {
+		for _, t := range targets { // in order, or a later target could take the slot of one with a head start
 			select {
 			case slots <- struct{}{}:
-				release := sync.OnceFunc(func() { <-slots })
-				defer release()
-				defer time.AfterFunc(j.cfg.ProbeInterval, release).Stop()
-				if _, ok := answered.Load(t.Seed); ok {
-					outcomes <- nil
-					return
-				}
-				if t.Err = exchange(ctx, t.Addr); t.Err == nil {
-					answered.Store(t.Seed, true)
-				}
+				j.detector.Fork(func() { try(t) })
 			case <-ctx.Done():
-				t.Err = context.Cause(ctx)
+				return
 			}
-			outcomes <- t
-		})
-	}
+		}
+	})
 	var known []*SeedError
 	var enough <-chan time.Time
 	for range targets {
