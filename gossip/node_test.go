@@ -24,7 +24,11 @@ import (
 	"heartbeat/simulator/fabric"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// memberlist's Shutdown does not stop a relay's nack timer, which takes 30 s in a slow node.
+	const nackTimer = "github.com/hashicorp/memberlist.(*Memberlist).handleIndirectPing.func2"
+	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(nackTimer))
+}
 
 // host is where the nodes of these tests are, unless a test says otherwise.
 var host = transporttest.Host()
