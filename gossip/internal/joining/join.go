@@ -297,12 +297,9 @@ func (j *Joiner) resolveSeeds(ctx context.Context, lookups *seeds.Lookups, seeds
 	return targets, result, own
 }
 
-// tryTargets exchanges state with all addresses and returns the outcomes that
-// are known when all have answered, when ctx ends, or a probe's time after the
-// first success or conflict of names: a seed that hangs must not hold up a node that has joined, nor
-// one that was started again and has only to wait until its old self is held failed. Of one
-// seed with many addresses no more are begun after one has answered: they are
-// of one cluster, and each exchange costs the whole list.
+// tryTargets exchanges state with the targets, and returns the known outcomes when all have responded, when ctx ends,
+// or a probe timeout after the first success or name conflict: a seed that hangs must not delay either result. Once an
+// address of a seed has responded, its others are skipped. They are in one cluster, and each exchange costs a list.
 func (j *Joiner) tryTargets(ctx context.Context, targets []*SeedError, exchange func(context.Context, string) error,
 	onAnswer func(),
 ) []*SeedError {
