@@ -9,17 +9,22 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/testtier"
 )
 
 func TestMain(m *testing.M) {
+	if !strings.HasPrefix(filepath.Base(os.Args[0]), "heartbeat") { // as the program, it gets its settings from a test
+		envtest.ClearSettings()
+	}
 	testscript.Main(m, map[string]func(){"heartbeat": func() {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		context.AfterFunc(ctx, stop)

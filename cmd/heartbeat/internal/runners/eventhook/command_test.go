@@ -11,11 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/gossip/httpapi"
 )
 
 // TestCommandGetsTheEvent has text of others that a shell, a terminal or a log would act upon.
 func TestCommandGetsTheEvent(t *testing.T) {
+	envtest.ClearSettings()
 	dir := t.TempDir()
 	ev := httpapi.Event{
 		ID: "0badcafe-6", Kind: "failed", At: start, Before: "suspect", By: []string{"n2", "n3"}, Reason: "no answer\nfake: line\x00 $(touch PROOF)",

@@ -23,6 +23,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/racefree"
@@ -37,6 +38,7 @@ var builds string
 
 func TestMain(m *testing.M) {
 	testtier.ShortenTempDir()
+	envtest.ClearSettings()
 	flag.Parse()
 	if program == "" && testing.Short() {
 		fmt.Println("SKIPPED: with -short, end-to-end tests run only if HEARTBEAT_BIN names a built binary")

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/cli"
+	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip"
 	"heartbeat/simulator/testtier"
@@ -28,6 +29,7 @@ const asProgram = "PROMISES_AS_PROGRAM"
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) == "" {
 		testtier.ShortenTempDir()
+		envtest.ClearSettings()
 		os.Exit(m.Run())
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
