@@ -46,14 +46,14 @@ func (p *play) collect(ctx context.Context) error {
 // What a frozen one has seen, it has told before it was frozen.
 func (l *life) finish(ctx context.Context) error {
 	n := l.node
-	if l.isTold() {
+	if l.told.Load() {
 		select {
 		case <-l.over:
 		case <-ctx.Done(): // it is still leaving
 		}
 		return nil
 	}
-	if l.isFrozen() {
+	if l.frozen.Load() {
 		return nil
 	}
 	m, err := n.metrics(ctx)
@@ -79,7 +79,7 @@ func (l *life) finish(ctx context.Context) error {
 // is stopped or frozen.
 func (n *node) readJournal(ctx context.Context) error {
 	l := n.current()
-	if l == nil || l.isFrozen() {
+	if l == nil || l.frozen.Load() {
 		return nil
 	}
 	j, err := n.api().Journal(ctx, "")

@@ -32,9 +32,10 @@ timeline: [{at: 10s, kill: {nodes: n2}}, {at: 20s, start: {nodes: n2}}]
 		p.effects = append(p.effects, zero.Add(a.At+50*time.Millisecond))
 	}
 	p.nodes[1].lives = []*life{
-		{node: p.nodes[1], action: firstLife, told: true, ended: zero.Add(10 * time.Second)},
+		{node: p.nodes[1], action: firstLife, ended: zero.Add(10 * time.Second)},
 		{node: p.nodes[1], action: 1},
 	}
+	p.nodes[1].lives[0].told.Store(true)
 	return p
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/httpapi"
@@ -23,10 +24,10 @@ type life struct {
 	action int           // that started it, or firstLife
 	from   time.Time     // its start
 	over   chan struct{} // closed when all that it told has been read
+	told   atomic.Bool   // it was told to end
+	frozen atomic.Bool
 
 	mu      sync.Mutex
-	told    bool                      // guarded by mu; it was told to end
-	frozen  bool                      // guarded by mu
 	ended   time.Time                 // guarded by mu; its end by a kill
 	passed  uint64                    // guarded by mu; the newest event that was read
 	changes []membership.Change       // guarded by mu
@@ -42,30 +43,6 @@ type accused struct {
 	at          int64 // in nanoseconds of the Unix epoch
 	subject     string
 	incarnation uint32
-}
-
-func (l *life) tell() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.told = true
-}
-
-func (l *life) isTold() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.told
-}
-
-func (l *life) freeze(frozen bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.frozen = frozen
-}
-
-func (l *life) isFrozen() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.frozen
 }
 
 func (l *life) end(at time.Time) {
@@ -97,9 +74,9 @@ func (l *life) follow(ctx context.Context) {
 	opts := httpapi.FollowOptions{EventOptions: httpapi.EventOptions{Since: l.position()}, Wait: retryStream}
 	opts.Broken = func(err error) error {
 		switch {
-		case l.isTold():
+		case l.told.Load():
 			return errOver
-		case l.isFrozen(): // a frozen process ends nothing, but its silence breaks the stream
+		case l.frozen.Load(): // a frozen process ends nothing, but its silence breaks the stream
 			return nil
 		}
 		return l.gone(ctx, err)
@@ -119,7 +96,7 @@ func (l *life) gone(ctx context.Context, why error) error {
 	defer cancel()
 	at, err := l.node.play.cluster.Ended(asking, l.node.index)
 	switch {
-	case ctx.Err() != nil || l.isTold():
+	case ctx.Err() != nil || l.told.Load():
 		return nil
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil // it runs

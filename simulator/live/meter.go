@@ -61,7 +61,7 @@ func (n *node) sample(ctx context.Context) error {
 	n.metering.Lock()
 	defer n.metering.Unlock()
 	l := n.current()
-	if l == nil || l.isFrozen() {
+	if l == nil || l.frozen.Load() {
 		return nil
 	}
 	m, err := n.metrics(ctx)

@@ -41,7 +41,7 @@ func (n *node) current() *life {
 	if len(n.lives) == 0 {
 		return nil
 	}
-	if l := n.lives[len(n.lives)-1]; !l.isTold() {
+	if l := n.lives[len(n.lives)-1]; !l.told.Load() {
 		return l
 	}
 	return nil
@@ -151,7 +151,7 @@ func (n *node) kill(ctx context.Context, action int) {
 		if l == nil {
 			return nil // it has ended by itself, and that ends the run
 		}
-		l.tell()
+		l.told.Store(true)
 		at, err := n.play.cluster.Kill(ctx, n.index)
 		if err != nil {
 			return fmt.Errorf("kill %s: %w", n.name(), err)
@@ -172,7 +172,7 @@ func (n *node) leave(ctx context.Context, action int) {
 		if l == nil {
 			return nil
 		}
-		l.tell()
+		l.told.Store(true)
 		n.play.effect(action, time.Now())
 		saying, cancel := context.WithTimeout(ctx, leavePatience)
 		defer cancel()
@@ -195,19 +195,19 @@ func (n *node) leave(ctx context.Context, action int) {
 func (n *node) hold(ctx context.Context, action int, frozen bool) {
 	n.then(ctx, func() error {
 		l := n.current()
-		if l == nil || l.isFrozen() == frozen {
+		if l == nil || l.frozen.Load() == frozen {
 			return nil
 		}
 		what, do := "thaw", n.play.cluster.Thaw
 		if frozen {
 			what, do = "freeze", n.play.cluster.Freeze
-			l.freeze(true) // before it stops answering
+			l.frozen.Store(true) // before it stops answering
 		}
 		at, err := do(ctx, n.index)
 		if err != nil {
 			return fmt.Errorf("%s %s: %w", what, n.name(), err)
 		}
-		l.freeze(frozen)
+		l.frozen.Store(frozen)
 		n.play.effect(action, at)
 		return nil
 	})
