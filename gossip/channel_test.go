@@ -274,6 +274,31 @@ func TestMembershipChangesSpreadWithoutUDP(t *testing.T) {
 	}
 }
 
+// A verdict can use up the budget just before an operator forces the member out.
+func TestChangeWithoutUDPWaitsForTheBudget(t *testing.T) {
+	noSync := func(c *Config) { c.SyncInterval = time.Hour }
+	inFilteredCluster(t, "3 nodes", 3, noSync, func(t *testing.T, c *filtered) {
+		c.filter(noUDP(everywhere))
+		time.Sleep(20 * time.Second)
+		n1 := c.nodes[0]
+		go func() {
+			for range 2000 {
+				for n1.detector.MayConnect() {
+				}
+				time.Sleep(time.Millisecond)
+			}
+		}()
+		_, err := n1.UpdateTags(t.Context(), map[string]string{"v": "2"}, nil)
+		c.must(err)
+		time.Sleep(4 * time.Second)
+		for _, n := range c.nodes {
+			if m, _ := n.View().Member("n1"); m.Tags["v"] != "2" {
+				t.Errorf("%s has missed the tag", n.cfg.Name)
+			}
+		}
+	})
+}
+
 func TestChangeAboveTheMTUDoesNotWaitForAntiEntropy(t *testing.T) {
 	inFilteredCluster(t, "8 nodes", 8, nil, func(t *testing.T, c *filtered) {
 		c.filter(func(int, int, fabric.Proto) fabric.Link { return fabric.Link{MaxPayload: 548, Loss: 0.05} })

@@ -36,7 +36,7 @@ func (n *Node) shareWithUnreached(ctx context.Context) (pause time.Duration, idl
 	var exchanges sync.WaitGroup
 	for _, m := range n.channel.Unreached() {
 		exchanges.Go(func() {
-			if n.detector.MayConnect() && n.detector.PingTCP(ctx, m, n.cfg.ProbeTimeout) { // or the link is cut
+			if n.detector.AwaitConnect(ctx) && n.detector.PingTCP(ctx, m, n.cfg.ProbeTimeout) { // or the link is cut
 				_ = n.detector.Exchange(m.Addr) // the periodic exchange makes up for a failed one
 			}
 		})

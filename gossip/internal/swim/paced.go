@@ -84,6 +84,11 @@ func (d *Detector) TestRoute(ctx context.Context, m membership.Member) (direct, 
 // MayConnect charges a connection to the scheduler, and reports whether there was room.
 func (d *Detector) MayConnect() bool { return d.scheduler.Try(budget.Repair, budget.DialCost) }
 
+// AwaitConnect is MayConnect that waits for room. It reports false if the node has become congested meanwhile.
+func (d *Detector) AwaitConnect(ctx context.Context) bool {
+	return d.scheduler.Wait(ctx, budget.Repair, budget.DialCost) && !d.Congested()
+}
+
 // Strained, Congested and AtFloor give the capabilities the node's health.Level.
 func (d *Detector) Strained() bool  { return d.health.Level() > health.Calm }
 func (d *Detector) Congested() bool { return d.health.Level() >= health.Delayed }
