@@ -369,6 +369,34 @@ func TestStaleNodeLearnsOfMissedDepartures(t *testing.T) {
 	}
 }
 
+// A node that catches up on a force-leave lists an ordinary leave for one gossip interval, and shares it meanwhile.
+func TestForcedLeaveSurvivesAnExchangeWithAStaleNode(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 4, nil)
+		sleeper := f.addSleeper()
+		f.powerOff(4)
+		time.Sleep(time.Minute)
+		if err := f.nodes[0].ForceLeave(t.Context(), "n4", false); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		f.restartFirst(3)
+		f.join(f.nodes[1])
+		f.join(f.nodes[2])
+		net.Heal()
+		for range 30 {
+			f.join(sleeper)
+			time.Sleep(100 * time.Millisecond)
+		}
+		time.Sleep(5 * time.Second)
+		for _, n := range f.nodes {
+			if m, _ := n.View().Member("n4"); !m.ForcedOut {
+				t.Errorf("%s has n4 as %v, and not as forced out", n.Self().Name, m.State)
+			}
+		}
+	})
+}
+
 func testMissedDeparture(f *fleet, departure string, restart bool) {
 	t, n4 := f.t, f.nodes[3]
 	must := func(err error) {

@@ -35,8 +35,19 @@ func (d *Detector) mergeRecords(records []wire.Record, news func(r wire.Record) 
 				d.spreadRecord(r)
 			}
 		}
-		d.inbox.Offer(coreRecord(local))
+		record := coreRecord(local)
+		if r.ForcedOut && !r.Pruned && d.listsOrdinaryLeave(r) { // as from a node halfway through verifyOrder
+			record.By = d.cfg.Name // only such a record replaces that leave
+		}
+		d.inbox.Offer(record)
 	}
+}
+
+// listsOrdinaryLeave reports whether this node has the record's process as left, and not as forced out.
+func (d *Detector) listsOrdinaryLeave(r wire.Record) bool {
+	m, _ := d.View().Member(r.Name)
+	sameProcess := r.Life != 0 && r.Life == d.table.Departed.Get(r.Name).Life
+	return sameProcess && m.State == membership.Left && !m.ForcedOut
 }
 
 // outrankPredecessor raises a new process's incarnation above that of its record, as memberlist does only while it
