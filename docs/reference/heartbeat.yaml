@@ -527,7 +527,8 @@ leave:
   # When to rejoin through the persisted members. With auto, an agent does so
   # after a stop or a crash, and with true also after "heartbeat leave". With
   # false, a stop ends the membership too, and the next start uses only the
-  # seeds.
+  # seeds. With auto, so does a stop after which all seeds are replaced or
+  # removed.
   # Allowed: auto, true or false.
   #rejoin: auto
 

@@ -117,7 +117,8 @@ func (k *keeper) load(self string, rejoin config.Rejoin, lastRun time.Time) (mem
 			k.asOf = end
 		}
 		if ended {
-			k.log.Info().Int("members", len(s.Members)).Msg("the last run left the cluster gracefully: its members are not used to rejoin (leave.rejoin)")
+			k.log.Info().Int("members", len(s.Members)).Msg("the last run left the cluster gracefully, or had other " +
+				"seeds: its members are not used to rejoin (leave.rejoin)")
 		}
 		return nil
 	})

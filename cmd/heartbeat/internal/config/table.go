@@ -155,7 +155,7 @@ var table = bySection(slices.Concat(
 			Field: func(s *Settings) any { return &s.Leave.Rejoin },
 			Text: `When to rejoin through the persisted members. With auto, an agent does so after a stop or a crash,
 				and with true also after "heartbeat leave". With false, a stop ends the membership too, and the next
-				start uses only the seeds.`},
+				start uses only the seeds. With auto, so does a stop after which all seeds are replaced or removed.`},
 		{Key: "log.level", Kind: "choice", Bounds: "trace, debug, info, warn or error", Default: "info", Reload: true,
 			Field: func(s *Settings) any { return &s.Log.Level },
 			Text: `Minimum severity to log. The debug level logs individual messages; "heartbeat monitor" can show
