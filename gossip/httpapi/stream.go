@@ -46,6 +46,7 @@ type stream struct {
 	patience time.Duration
 	beat     time.Duration // between two signs of life
 	buf      []byte
+	err      error // of the last write
 }
 
 // send writes one event and waits until the connection has taken it, at most
@@ -67,10 +68,11 @@ func (st *stream) flush() error {
 	if err := st.rc.SetWriteDeadline(time.Now().Add(st.patience)); err != nil {
 		return err
 	}
-	if _, err := st.w.Write(st.buf); err != nil {
-		return err
+	_, st.err = st.w.Write(st.buf)
+	if st.err == nil {
+		st.err = st.rc.Flush()
 	}
-	return st.rc.Flush()
+	return st.err
 }
 
 // streamBudget counts open streams. Each class has its own limit, so that no kind of stream can lock out another, and
@@ -121,6 +123,10 @@ func (s *Server) openStream(w http.ResponseWriter, r *http.Request, kind string)
 	ctx, cancel := context.WithCancelCause(r.Context())
 	stop := context.AfterFunc(s.stopping, func() { cancel(context.Cause(s.stopping)) })
 	done = func() {
+		if errors.Is(st.err, os.ErrDeadlineExceeded) {
+			s.metrics.cut.Inc()
+			s.log.Debug().Str("part", "api").Err(st.err).Msg("disconnected a subscriber that did not keep up")
+		}
 		stop()
 		cancel(nil)
 		gauge.Dec()
@@ -158,10 +164,6 @@ func (s *Server) pump(ctx context.Context, st *stream, position func() string, n
 			return // the node is closed
 		}
 		if err != nil {
-			if errors.Is(err, os.ErrDeadlineExceeded) {
-				s.metrics.cut.Inc()
-				s.log.Debug().Str("part", "api").Err(err).Msg("disconnected a subscriber that did not keep up")
-			}
 			return
 		}
 	}

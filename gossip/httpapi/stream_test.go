@@ -199,9 +199,14 @@ func TestEventsPositionAndCondition(t *testing.T) {
 // A subscriber that does not read is cut off by its write deadline and holds
 // nobody else up.
 func TestSlowReader(t *testing.T) {
+	t.Run("full buffers", func(t *testing.T) { testSlowReader(t, 50*time.Millisecond) })
+	t.Run("first write", func(t *testing.T) { testSlowReader(t, 0) })
+}
+
+func testSlowReader(t *testing.T, timeout time.Duration) {
 	h := start127(t, func(_ *ServerConfig, s *Server) {
 		if s != nil {
-			s.patience = 50 * time.Millisecond
+			s.patience = timeout
 		}
 	})
 	conn, err := net.Dial("tcp", h.addr)
@@ -213,16 +218,13 @@ func TestSlowReader(t *testing.T) {
 		t.Fatal(err)
 	}
 	fmt.Fprintf(conn, "GET /v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	eventuallyStreams(t, h, 1)
 	big := membership.Change{Kind: membership.ChangeUpdated, Member: membership.Member{Name: "n2"}, Reason: strings.Repeat("x", 64<<10)}
 	eventually(t, "the slow reader is cut off", func() bool {
 		h.node.events.append(big)
-		return h.server.streams.Load() == 0
+		_, _, text := h.do(t, "GET", "/metrics", "")
+		return strings.Contains(text, "heartbeat_api_streams_cut_total 1\n")
 	})
-	_, _, text := h.do(t, "GET", "/metrics", "")
-	if !strings.Contains(text, "heartbeat_api_streams_cut_total 1\n") {
-		t.Error("the cut was not counted")
-	}
+	eventuallyStreams(t, h, 0)
 }
 
 // The bound of streams leaves other requests alone, and all streams end with
