@@ -218,7 +218,7 @@ func (w *twin) record(in Record) {
 	if in.Pruned {
 		retention = max(w.cfg.FailedRetention, w.cfg.LeftRetention)
 	}
-	since := w.now.Add(-in.Age)
+	since, ownOrder := w.now.Add(-in.Age), in.ForcedOut && in.By == w.cfg.Self
 	m := w.members[in.Name]
 	switch {
 	case in.Name == w.cfg.Self || in.Age >= retention*15/16:
@@ -235,7 +235,8 @@ func (w *twin) record(in Record) {
 		w.members[in.Name] = &twinMember{Member: Member{Name: in.Name, Addr: in.Addr, State: in.State,
 			Incarnation: in.Incarnation, Since: since, FirstSeen: w.now, ForcedOut: in.ForcedOut && in.State == Left}}
 	case m.State == Alive || m.State == Suspect:
-	case in.Incarnation > m.Incarnation, in.Incarnation == m.Incarnation && in.State > m.State:
+	case in.Incarnation > m.Incarnation, in.Incarnation == m.Incarnation && in.State > m.State,
+		in.Incarnation == m.Incarnation && in.State == m.State && ownOrder:
 		m.Incarnation = in.Incarnation
 		if in.Addr.IsValid() {
 			m.Addr = in.Addr
