@@ -77,7 +77,7 @@ func (c *Comparer) askAll(ctx context.Context, members []membership.Member) (ask
 		}
 		select {
 		case slots <- struct{}{}:
-		case <-ctx.Done():
+		case <-queued.Done(): // ctx is done an instant earlier, when the check below would pass without a slot
 		}
 		if queued.Err() != nil || !c.node.PaceRequested(queued, 1) {
 			break

@@ -124,6 +124,28 @@ func TestAsk(t *testing.T) {
 	})
 }
 
+// lateChildren widens the instant in which a context is done, and those derived from it are not yet.
+type lateChildren struct{ context.Context }
+
+func (lateChildren) Value(any) any { return nil } // or package context would bypass AfterFunc
+
+func (c lateChildren) AfterFunc(f func()) func() bool {
+	return context.AfterFunc(c.Context, func() { time.AfterFunc(time.Millisecond, f) })
+}
+
+func TestCanceledAskStartsNoMorePings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent := func(membership.Member) (peers.Answer, time.Duration) { return peers.Answer{}, time.Hour }
+		node := &fakeNode{t: t, up: members(2 * askers), say: silent}
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		_, _, err := NewComparer(node, wan, time.Now()).Ask(lateChildren{ctx})
+		if !errors.Is(err, context.Canceled) || len(node.asked) != askers {
+			t.Errorf("%v after %d pings, want a cancellation after %d", err, len(node.asked), askers)
+		}
+	})
+}
+
 // An ask ends before the API gives up waiting for it, should none of a great many answer, and stops when it is given up.
 func TestAskEndsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
