@@ -25,9 +25,10 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// memberlist's Shutdown does not stop a relay's nack timer, which takes 30 s in a slow node.
-	const nackTimer = "github.com/hashicorp/memberlist.(*Memberlist).handleIndirectPing.func2"
-	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction(nackTimer))
+	// memberlist's Shutdown stops neither a probe in progress nor a relay's nack timer. Both end by their timeouts.
+	const method = "github.com/hashicorp/memberlist.(*Memberlist)."
+	goleak.VerifyTestMain(m,
+		goleak.IgnoreTopFunction(method+"probeNode"), goleak.IgnoreTopFunction(method+"handleIndirectPing.func2"))
 }
 
 // host is where the nodes of these tests are, unless a test says otherwise.

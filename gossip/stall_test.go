@@ -10,10 +10,12 @@ import (
 	"heartbeat/membership"
 )
 
-// impersonate closes the node and binds its ports. Nothing reads them, as if the process were stopped.
-func impersonate(t *testing.T, n *Node) net.Listener {
+// impersonate adds the member n3, whose ports nothing reads, as if its process were stopped. The nodes learn of it only
+// once the ports are bound and prepared, because a refused probe would prove a crash.
+func impersonate(t *testing.T, nodes []*Node, prepare func(net.Listener)) {
 	t.Helper()
-	addr := n.Self().Addr.String()
+	n := start(t, quick("n3"))
+	addr, alive := n.Self().Addr.String(), aliveElsewhere(t, n, n.Self().Addr)
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -27,19 +29,15 @@ func impersonate(t *testing.T, n *Node) net.Listener {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { tcp.Close() })
-	return tcp
+	prepare(tcp)
+	for _, observer := range nodes {
+		arrive(t, observer, alive)
+	}
 }
 
 func tolerantOfStalls(c *Config) {
 	judging(c)
 	c.VerdictStall, c.VerdictSilence, c.ProbeInterval, c.ProbeTimeout = time.Hour, time.Second, 600*time.Millisecond, 500*time.Millisecond
-}
-
-// outlastingStrayEvidence lets only evidence that is renewed delay a verdict beyond the tests' deadline. On a busy
-// machine, one of the member's last packets can be read after the accusation, which costs memberlist's timeout.
-func outlastingStrayEvidence(c *Config) {
-	tolerantOfStalls(c)
-	c.SuspicionMult = 10
 }
 
 // wantFailed explains a member that is still suspect.
@@ -51,9 +49,9 @@ func wantFailed(n *Node, name string) error {
 }
 
 func TestAcceptedConnectionDelaysTheVerdict(t *testing.T) {
-	nodes := cluster(t, 3, tolerantOfStalls)
-	impersonate(t, nodes[2])
-	for _, n := range nodes[:2] {
+	nodes := cluster(t, 2, tolerantOfStalls)
+	impersonate(t, nodes, func(net.Listener) {})
+	for _, n := range nodes {
 		eventually(t, func() error {
 			accepted := slices.ContainsFunc(n.Journal("n3"), func(e membership.Entry) bool { return e.Kind == membership.EntryAccepted })
 			if c, _ := n.Case("n3"); !accepted || len(c.Testified) < 2 || c.Patience < 30*time.Second {
@@ -66,14 +64,15 @@ func TestAcceptedConnectionDelaysTheVerdict(t *testing.T) {
 
 // A proxy in front of a dead container accepts connections and closes them. That is no stall.
 func TestClosedConnectionDoesNotDelayTheVerdict(t *testing.T) {
-	nodes := cluster(t, 3, outlastingStrayEvidence)
-	proxy := impersonate(t, nodes[2])
-	go func() {
-		for conn, err := proxy.Accept(); err == nil; conn, err = proxy.Accept() {
-			conn.Close()
-		}
-	}()
-	for _, n := range nodes[:2] {
+	nodes := cluster(t, 2, tolerantOfStalls)
+	impersonate(t, nodes, func(proxy net.Listener) {
+		go func() {
+			for conn, err := proxy.Accept(); err == nil; conn, err = proxy.Accept() {
+				conn.Close()
+			}
+		}()
+	})
+	for _, n := range nodes {
 		eventually(t, func() error { return wantFailed(n, "n3") })
 	}
 }
