@@ -57,7 +57,7 @@ func (l *life) finish(ctx context.Context) error {
 		return nil
 	}
 	m, err := n.metrics(ctx)
-	for err == nil && l.newest() < m.events {
+	for err == nil && l.passed.Load() < m.events {
 		err = sleepUntil(ctx, time.Now().Add(5*time.Millisecond))
 	}
 	if err == nil {
@@ -70,7 +70,7 @@ func (l *life) finish(ctx context.Context) error {
 		err = l.readLinkEvents(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("read the last events of %s (event %d of %d): %w", n.name(), l.newest(), m.events, err)
+		return fmt.Errorf("read the last events of %s (event %d of %d): %w", n.name(), l.passed.Load(), m.events, err)
 	}
 	return nil
 }

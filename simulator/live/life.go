@@ -29,7 +29,7 @@ type life struct {
 
 	mu      sync.Mutex
 	ended   time.Time                 // guarded by mu; its end by a kill
-	passed  uint64                    // guarded by mu; the newest event that was read
+	passed  atomic.Uint64             // written under mu; the newest event that was read
 	changes []membership.Change       // guarded by mu
 	accused map[accused]bool          // guarded by mu; a set, for a journal is read again and again
 	noted   map[membership.Entry]bool // guarded by mu; so is this
@@ -51,13 +51,7 @@ func (l *life) end(at time.Time) {
 	l.ended = at
 }
 
-func (l *life) newest() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.passed
-}
-
-func (l *life) position() string { return l.epoch + "-" + strconv.FormatUint(l.newest(), 10) }
+func (l *life) position() string { return l.epoch + "-" + strconv.FormatUint(l.passed.Load(), 10) }
 
 // errHole says that the history of a node has a hole.
 var errHole = errors.New("events were lost")
@@ -139,13 +133,13 @@ func (l *life) take(ev httpapi.Event) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if id != l.passed+1 {
-		return fmt.Errorf("%w: %s went from event %d to %d", errHole, l.node.name(), l.passed, id)
+	if id != l.passed.Load()+1 {
+		return fmt.Errorf("%w: %s went from event %d to %d", errHole, l.node.name(), l.passed.Load(), id)
 	}
 	if len(l.changes) >= maxTold {
 		return fmt.Errorf("%s reported more than %d events, which exceeds the limit for one run", l.node.name(), maxTold)
 	}
-	l.passed = id
+	l.passed.Store(id)
 	if c.Kind != 0 { // what is about no member has its place in the order, and no one judges it
 		l.changes = append(l.changes, c)
 		l.node.play.narrator.observed(l.node.index, c)
