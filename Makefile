@@ -180,6 +180,10 @@ test-kernel: ## system tests of packages that use namespaces, nftables or mounts
 test-e2e: build ## end-to-end system tests: containers, packages, upgrades, third-party servers, the live page (root)
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' scripts/test.sh e2e $(TESTFLAGS)
 
+.PHONY: prebuild
+prebuild:
+	@$(GO_ENV) .ci/prebuild
+
 .PHONY: test-replay
 test-replay: build ## only the system tests of exact replay, which depends on the Go release
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -vet=off ./simulator ./simulator/internal/seedtest \

@@ -171,7 +171,7 @@ kernel)
 e2e)
 	# Most parallel end-to-end tests wait for timers. Those that measure time or memory run alone.
 	select_listed "$(system_tests | grep "^$e2e ")"
-	run_stock -timeout 60m -parallel $((cores + 4)) -run "^($names)\$" $packages "$@"
+	run_stock -timeout 60m -parallel $((cores + 8)) -run "^($names)\$" $packages "$@"
 	;;
 *)
 	echo "$0: unknown selection $selection; use quick, replay, explore, agents, race, long, kernel or e2e" >&2
