@@ -64,9 +64,21 @@ func upgradeAndDowngrade(t *testing.T, old string) {
 	})
 	switchTo(n1, program)
 	c.loseSessions(n1) // reported by old agents
-	c.compete(n1, program)
-	switchTo(n2, program) // under the leader's command
-	c.loseSessions(n3)    // reported by new agents
+	if c.version == lastRelease {
+		c.compete(n1, program)
+		eventually(t, func() error {
+			got, err := n2.client.Leads(t.Context())
+			if err != nil || len(got.Leads) != 1 || len(got.Leads[0].Waiting) == 0 {
+				return fmt.Errorf("n2 lists no waiting candidate: %+v, %v", got, err)
+			}
+			return nil
+		})
+		switchTo(n2, program) // under the leader's command
+	} else { // SIGTERM would hand the lead to a waiting candidate
+		switchTo(n2, program)
+		c.compete(n1, program)
+	}
+	c.loseSessions(n3) // reported by new agents
 	switchTo(n3, program)
 	c.moveLead(n1) // a lease that only new voters have granted
 

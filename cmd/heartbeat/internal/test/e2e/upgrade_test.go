@@ -168,9 +168,15 @@ func (c *upgrading) settled() {
 // restart ends an agent as systemd does, and starts it with that version.
 func (c *upgrading) restart(a *agent, version string) {
 	c.t.Helper()
-	c.noFalseAlarm(a) // its events end with it
-	if err := a.stop(); err != nil {
-		c.t.Errorf("%s ended with %v", a.name, err)
+	c.noFalseAlarm(a)             // its events end with it
+	if c.version == lastRelease { // older releases have no restart signal
+		a.signal(syscall.SIGUSR2)
+	} else {
+		a.signal(syscall.SIGTERM)
+	}
+	awaitExit(c.t, a.name, a.done)
+	if a.err != nil {
+		c.t.Errorf("%s ended with %v", a.name, a.err)
 	}
 	c.othersSee(a, 0, 1)
 	c.startAs(a, version)
