@@ -141,14 +141,14 @@ agents)
 	"$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -timeout 0 -v -run '^TestSearch$' $agentsim "$@"
 	;;
 race)
-	# The end-to-end tests run a binary that has no race detector. promises only compares interfaces and formats. The
-	# other exceptions have no concurrent code, and their long computations take ten times as long with it.
+	# The end-to-end tests and TestScripts run a binary that has no race detector. promises only compares interfaces and
+	# formats. The other exceptions have no concurrent code, and their long computations take ten times as long with it.
 	serial='election/lead|cron|config|deptest|internal/(roll|search)|oracle|stats|scripts/(compare|licenses|topologies)'
 	packages=$("$go" list $longest ./...)
 	packages=$(echo "$packages" | grep -Ev "/($e2e|promises|$serial)\$")
 	# With several threads, virtual timers crash the detector itself; see simulator/virtual/bubble/race.go.
 	export TEST_SKIP_SYSTEM=1 CGO_ENABLED=1
-	run_stock -timeout 25m -p $((cores + 1)) -race -cpu 1 $packages "$@"
+	run_stock -timeout 25m -p $((cores + 1)) -race -cpu 1 -skip '^TestScripts$' $packages "$@"
 	;;
 long)
 	status=0
@@ -171,7 +171,7 @@ kernel)
 e2e)
 	# Most parallel end-to-end tests wait for timers. Those that measure time or memory run alone.
 	select_listed "$(system_tests | grep "^$e2e ")"
-	run_stock -timeout 60m -parallel $((cores + 8)) -run "^($names)\$" $packages "$@"
+	run_stock -timeout 60m -parallel $((cores + 6)) -run "^($names)\$" $packages "$@"
 	;;
 *)
 	echo "$0: unknown selection $selection; use quick, replay, explore, agents, race, long, kernel or e2e" >&2
