@@ -38,6 +38,7 @@ func owner() (uid, gid int) {
 	return os.Getuid(), os.Getgid()
 }
 
+// This is the longest test. Go tends to resume parallel tests in reverse order, so its file has a name that sorts late.
 func TestComposeSimulate(t *testing.T) {
 	testtier.System(t)
 	all := composers(t)
