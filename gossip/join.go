@@ -27,8 +27,8 @@ type JoinResult = joining.JoinResult
 // A seed without a port is tried at this node's own port. If that joins no member, it is tried at DefaultPort on hosts
 // where no other node listens at the first port.
 //
-// After a success, the node remembers the valid seeds and contacts them again while members are failed (see
-// Config.HealInterval). An overloaded seed is retried without an error.
+// After a success or ErrNotAdmitted, the node remembers the valid seeds and contacts them again while members are
+// missing (see Config.HealInterval). An overloaded seed is retried without an error.
 func (n *Node) Join(ctx context.Context, seeds []string) (JoinResult, error) {
 	return n.joins.Join(ctx, seeds)
 }

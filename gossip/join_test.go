@@ -2,8 +2,11 @@ package gossip
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
+
+	"heartbeat/gossip/wire"
 )
 
 // A node that crashed and is started again at another address is let in as soon as its old self is held failed, though one of its seeds stands still.
@@ -54,5 +57,36 @@ func TestRefusalOutlastsMembersThatDoNotRespond(t *testing.T) {
 		if err := late.joins.Check(t.Context(), nil); !errors.Is(err, ErrNotAdmitted) || late.Info().Refusal == "" {
 			t.Errorf("the refusal ended although no member lists the node: %v", err)
 		}
+	})
+}
+
+// A higher limit takes a restart of all members. A refused node that hears them leave has no member left to try.
+func TestRefusedNodeJoinsAfterTheMembersRestart(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 2, func(c *Config) { c.MaxMembers = 2 })
+		late := start(t, quick("late"))
+		if _, err := late.Join(t.Context(), seedOf(nodes[0])); !errors.Is(err, ErrNotAdmitted) {
+			t.Fatalf("join: %v", err)
+		}
+		for _, n := range nodes {
+			if err := n.Leave(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			// An ack carries this by chance.
+			n.detector.Send(late.Self().Addr, wire.EncodeDead(n.cfg.Name, n.cfg.Name, n.Self().Incarnation))
+			n.Close()
+		}
+		eventually(t, func() error { return wantCounts(late, 1, 0, 2) })
+		time.Sleep(time.Minute)
+
+		c := quick("n1")
+		c.Port = int(nodes[0].Self().Addr.Port())
+		start(t, c)
+		eventually(t, func() error {
+			if s := late.JoinState(); !s.Serves {
+				return fmt.Errorf("the node does not serve: %+v", s)
+			}
+			return nil
+		})
 	})
 }

@@ -121,14 +121,15 @@ func (j *Joiner) join(ctx, attempt context.Context, s search) (JoinResult, error
 	if len(result.Joined)+len(result.Failed) == 0 && s.lookups.Incomplete() { // too early to start a new cluster
 		return result, errLateLookup
 	}
-	if len(result.Joined) > 0 && newcomer {
-		if err := j.confirmJoin(ctx, result.Joined); err != nil {
-			return JoinResult{Failed: result.Failed}, err
-		}
-	}
 	if len(result.Joined) > 0 || self && len(result.Failed) == 0 {
+		// A refused node needs its seeds too: all members that it knows may leave, to restart with a higher limit.
 		invalid := func(seed string) bool { _, err := seeds.Parse(seed, j.cfg.DefaultPort); return err != nil }
 		j.detector.AddSeeds(slices.DeleteFunc(slices.Clone(s.seeds), invalid))
+		if len(result.Joined) > 0 && newcomer {
+			if err := j.confirmJoin(ctx, result.Joined); err != nil {
+				return JoinResult{Failed: result.Failed}, err
+			}
+		}
 		if len(result.Joined) > 0 && len(j.membersAt(result.Joined)) == 0 {
 			swim.JoinedThroughBalancer(j.detector)
 		}
