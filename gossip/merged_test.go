@@ -41,7 +41,10 @@ func TestWhenTwoClustersBecomeOneAllAreTold(t *testing.T) {
 		{"the other half", []string{"n2"}, ""},
 	} {
 		runVirtual(t, tc.name, func(t *testing.T) {
-			still := func(c *Config) { c.HealInterval, c.GossipToTheDead = 0, 0 }
+			still := func(c *Config) {
+				c.HealInterval, c.GossipToTheDead = 0, 0
+				c.RetransmitMult = LAN().RetransmitMult // the local profile misses a member in about 1 of 15,000 runs
+			}
 			nodes := cluster(t, 4, still)
 			port := int(nodes[3].Self().Addr.Port())
 			nodes[1].Close()
@@ -80,6 +83,10 @@ func TestWhenTwoClustersBecomeOneAllAreTold(t *testing.T) {
 				if why := told(t, n, false); !strings.HasPrefix(why, tc.want) {
 					t.Errorf("%s was told: %s", n.Self().Name, why)
 				}
+			}
+			found, _ := nodes[0].View().Member("m1")
+			if _, _, at := nodes[0].detector.LastMerge(); at.Sub(found.FirstSeen) < heal.SettleRounds*c.GossipInterval {
+				t.Errorf("the notice went out after %v, before the two sides could know each other", at.Sub(found.FirstSeen))
 			}
 		})
 	}

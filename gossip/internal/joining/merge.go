@@ -63,12 +63,9 @@ func (w *Watcher) Met(theirs []string, byOperator bool) {
 	}
 	self, size := w.host.Name(), uint32(len(theirs))
 	w.start(func(ctx context.Context) {
-		if !wait.For(ctx, gossipProbes*w.cfg.ProbeInterval/2) {
-			return
-		}
 		if byOperator {
 			w.detector.AnnounceMerge(wire.Merged{Sought: ours[0], Found: theirs[0], Size: size, By: self, Via: wire.ViaCommand})
-		} else if wait.For(ctx, gossipProbes*w.cfg.ProbeInterval/2) {
+		} else if wait.For(ctx, gossipProbes*w.cfg.ProbeInterval) {
 			w.sendClaim(ours[0], claim{By: self, Other: theirs[0], Size: size})
 		}
 	})

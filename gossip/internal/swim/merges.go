@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/wire"
 )
@@ -33,8 +34,10 @@ func (d *Detector) hearMerged(notice *wire.Merged, message []byte) {
 	d.outbox.Relay(notice.ID, message)
 }
 
-// AnnounceMerge reports to all members that two clusters have merged.
+// AnnounceMerge reports to all members that two clusters have merged. It first waits a probe interval for both sides
+// to learn of each other, because a node relays the notice only to the members that it knows.
 func (d *Detector) AnnounceMerge(notice wire.Merged) {
+	wait.For(d.Context(), d.cfg.ProbeInterval)
 	notice.ID = rand.Uint64()
 	if message, err := wire.Encode(&notice); err == nil { // it fails only for names that no member can have
 		d.hearMerged(&notice, message)
