@@ -39,15 +39,15 @@ func Start(t testing.TB, pages string) context.Context {
 	return ctx
 }
 
-// Need returns the path of the browser, or skips the test as Start does.
+// Need returns the path of the browser, or skips the test as Start does. The headless shell takes half the CPU time.
 func Need(t testing.TB, pages string) string {
 	t.Helper()
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
+	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
 			return testtier.NeedProgram(t, path)
 		}
 	}
-	testtier.Need(t, false, "Chromium (Debian: chromium), to check "+pages)
+	testtier.Need(t, false, "Chromium (Debian: chromium-headless-shell), to check "+pages)
 	return ""
 }
 

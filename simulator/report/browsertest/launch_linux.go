@@ -28,6 +28,8 @@ func init() {
 		return
 	}
 	runtime.LockOSThread() // the filter belongs to a thread
+	// As root, Chromium would raise its priority above that of the agents under test. Other users get an error here.
+	_ = unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_SYS_NICE, 0, 0, 0)
 	err := forbidRoutingSockets()
 	if err == nil {
 		err = unix.Exec(browser, append([]string{browser}, os.Args[1:]...), os.Environ())
