@@ -69,10 +69,12 @@ func (p *project) typed(line string) []string {
 	return p.with(words[2:]...)
 }
 
-// container is the ID of a service's container; names are compose's business.
+// container is the ID of a service's container; names are compose's business. It asks Docker, because each
+// start of Compose 1.29 takes half a second of CPU time.
 func (p *project) container(service string) string {
 	p.t.Helper()
-	return strings.TrimSpace(p.must(time.Minute, p.with("ps", "-q", service)...))
+	return strings.TrimSpace(p.must(time.Minute, "docker", "ps", "-aq",
+		"--filter", "label=com.docker.compose.project="+p.name, "--filter", "label=com.docker.compose.service="+service))
 }
 
 // leftovers lists what of the project there is: containers, networks, volumes.

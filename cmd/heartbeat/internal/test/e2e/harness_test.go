@@ -340,19 +340,21 @@ func (a *agent) sees(alive, failed, left int) func() error {
 
 // eventually polls until check succeeds. The deadline is far beyond what a
 // busy machine needs; nothing here asserts a speed.
+//
+// The pause grows with the cost of the check. Many checks start a process, so at a fixed short interval each waiting
+// test would occupy a core, and starve the agents of the others.
 func eventually(t *testing.T, check func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for {
+		began := time.Now()
 		err := check()
 		if err == nil {
 			return
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(min(20*time.Millisecond+10*time.Since(began), time.Second)):
 		case <-ctx.Done():
 			t.Fatalf("still not so: %v", err)
 		}

@@ -81,7 +81,6 @@ func (h *dbHost) command(args ...string) *exec.Cmd {
 
 func (h *dbHost) try(script string) error {
 	if out, err := h.command("timeout", "90", "sh", "-ec", script).CombinedOutput(); err != nil {
-		time.Sleep(300 * time.Millisecond) // a poll starts several processes
 		return fmt.Errorf("on %s: %s: %w\n%s", h.name, script, err, out)
 	}
 	return nil

@@ -71,7 +71,6 @@ func (c *sessionCluster) awaitMetric(a *agent, name string, want int) {
 	c.t.Helper()
 	eventually(c.t, func() error {
 		if got := a.metrics()["heartbeat_session_"+name]; got != float64(want) {
-			time.Sleep(100 * time.Millisecond) // a scrape is not cheap
 			return fmt.Errorf("%s of %s is %v, want %d", name, a.name, got, want)
 		}
 		return nil
@@ -87,7 +86,6 @@ func (c *sessionCluster) awaitReleased(want int) {
 	c.t.Helper()
 	eventually(c.t, func() error {
 		if got := len(c.lines("released")); got != want {
-			time.Sleep(100 * time.Millisecond)
 			return fmt.Errorf("%d of %d sessions were released", got, want)
 		}
 		return nil
@@ -212,7 +210,6 @@ func TestClosedSessionsStayClosedAfterTwoCrashes(t *testing.T) {
 			copies += a.metrics()["heartbeat_session_copies"]
 		}
 		if copies != 2*20 {
-			time.Sleep(300 * time.Millisecond) // a scrape is not cheap
 			return fmt.Errorf("there are %v copies, want two of each of the 20 open sessions", copies)
 		}
 		return nil

@@ -219,12 +219,13 @@ func (p *simulated) testScenario(t *testing.T, name string) {
 func (p *simulated) wantAtEase(t *testing.T) {
 	t.Helper()
 	for k := 1; k <= 5; k++ {
-		out := p.must(time.Minute, p.with("exec", "-T", fmt.Sprintf("net%d", k), "/heartbeat", "fault", "list")...)
+		out := p.must(time.Minute, "docker", "exec", p.container(fmt.Sprint("net", k)), "/heartbeat", "fault", "list")
 		if strings.TrimSpace(out) != "no faults" {
 			t.Errorf("n%d has faults:\n%s", k, out)
 		}
+		sim := p.container(fmt.Sprint("sim", k))
 		eventually(t, func() error {
-			out, err := p.run(time.Minute, p.with("exec", "-T", fmt.Sprintf("sim%d", k), "/heartbeat", "members", "--state", "alive", "--format", "names")...)
+			out, err := p.run(time.Minute, "docker", "exec", sim, "/heartbeat", "members", "--state", "alive", "--format", "names")
 			if err == nil && strings.Count(out, "\n") != 5 {
 				err = fmt.Errorf("n%d lists as alive:\n%s", k, out)
 			}
