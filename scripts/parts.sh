@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the given make targets one at a time, and ends with a summary. The summary repeats the first line of each
+# Runs the given make targets one at a time, and ends with a summary. The summary repeats the first lines of each
 # failure, because a crash names no test, and a long log may be cut.
 set -uo pipefail
 log=$(mktemp) || exit
@@ -14,7 +14,8 @@ for part in "$@"; do
 		summary+=("passed  make $part ($SECONDS s)")
 	else
 		status=1
-		summary+=("FAILED  make $part ($SECONDS s)" "$(grep -aE -m 10 "$failure" "$log" | sed 's/^/        /')")
+		summary+=("FAILED  make $part ($SECONDS s)")
+		summary+=("$(grep -aE -m 10 -A 4 "$failure" "$log" | grep -av '^ok' | cut -c -200 | sed 's/^/        /')")
 	fi
 done
 printf '\n=== summary\n'
