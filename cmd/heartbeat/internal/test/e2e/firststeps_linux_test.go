@@ -55,7 +55,7 @@ func TestDemoThenInstallReplaysExactly(t *testing.T) {
 	testtier.System(t)
 	p, bin, root := &project{t: t, root: repository(t)}, "BIN="+filepath.Join(t.TempDir(), "heartbeat"), t.TempDir()
 	p.must(15*time.Minute, "make", "demo", bin)
-	p.must(time.Minute, "make", "install", "BUILT=yes", bin, "DESTDIR="+root)
+	p.must(time.Minute, "make", "install", "BUILT=yes", bin, "PREFIX=/usr/local", "DESTDIR="+root)
 	out := p.must(time.Minute, root+"/usr/local/bin/heartbeat", "simulate", "run", "three-faults", "--seeds", "1", "--details")
 	wantIn(t, out, "Each seed replays exactly")
 }
