@@ -144,11 +144,13 @@ race)
 	# The end-to-end tests and TestScripts run a binary that has no race detector. promises only compares interfaces and
 	# formats. The other exceptions have no concurrent code, and their long computations take ten times as long with it.
 	serial='election/lead|cron|config|deptest|internal/(roll|search)|oracle|stats|scripts/(compare|licenses|topologies)'
+	# TestTargets repeats faults for its statistics, and other tests of its package run the same code.
+	skip='^Test(Scripts|APIMatchesUpstream|HTML.*|Targets)$'
 	packages=$("$go" list $longest ./...)
 	packages=$(echo "$packages" | grep -Ev "/($e2e|promises|$serial)\$")
 	# With several threads, virtual timers crash the detector itself; see simulator/virtual/bubble/race.go.
 	export TEST_SKIP_SYSTEM=1 CGO_ENABLED=1
-	run_stock -timeout 25m -p $((cores + 1)) -race -cpu 1 -skip '^TestScripts$' $packages "$@"
+	run_stock -timeout 25m -p $((cores + 1)) -race -cpu 1 -skip "$skip" $packages "$@"
 	;;
 long)
 	status=0
@@ -169,9 +171,19 @@ kernel)
 	run_stock -timeout 45m -race -run "^($names)\$" $packages "$@"
 	;;
 e2e)
-	# Most parallel end-to-end tests wait for timers. Those that measure time or memory run alone.
+	# Most parallel tests wait for timers, but a cluster in Docker needs much of a core. Several at once stall each other's
+	# agents, so those tests have a process with a lower limit.
+	docker='Test(Compose|ComposeSimulate|ManifestsInContainers|PartitionTutorial|SentinelRecipe|StatefulSetRollout)'
 	select_listed "$(system_tests | grep "^$e2e ")"
-	run_stock -timeout 60m -parallel $((cores + 6)) -run "^($names)\$" $packages "$@"
+	others=$(echo "$names" | tr '|' '\n' | grep -Evx "$docker" | paste -sd '|' -)
+	set -- -timeout 60m -run "^($names)\$" $packages "$@"
+	status=0
+	run_stock -parallel "$cores" -skip "^($others)\$" "$@" &
+	# The load tests, which CI omits, need the whole machine.
+	[ "${ONLY:-}" = ci ] || wait $! || status=1
+	run_stock -parallel $((cores + 2)) -skip "^$docker\$" "$@" || status=1
+	[ "${ONLY:-}" != ci ] || wait $! || status=1
+	exit $status
 	;;
 *)
 	echo "$0: unknown selection $selection; use quick, replay, explore, agents, race, long, kernel or e2e" >&2
