@@ -181,7 +181,7 @@ e2e)
 	run_stock -parallel "$cores" -skip "^($others)\$" "$@" &
 	# The load tests, which CI omits, need the whole machine.
 	[ "${ONLY:-}" = ci ] || wait $! || status=1
-	run_stock -parallel $((cores + 2)) -skip "^$docker\$" "$@" || status=1
+	run_stock -parallel $((cores + 3)) -skip "^$docker\$" "$@" || status=1
 	[ "${ONLY:-}" != ci ] || wait $! || status=1
 	exit $status
 	;;

@@ -27,9 +27,8 @@ func init() {
 	if browser == "" {
 		return
 	}
-	runtime.LockOSThread() // the filter belongs to a thread
-	// As root, Chromium would raise its priority above that of the agents under test. Other users get an error here.
-	_ = unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_SYS_NICE, 0, 0, 0)
+	runtime.LockOSThread()                                           // both limits belong to a thread
+	_ = unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_SYS_NICE, 0, 0, 0) // as root, Chromium would preempt the agents
 	err := forbidRoutingSockets()
 	if err == nil {
 		err = unix.Exec(browser, append([]string{browser}, os.Args[1:]...), os.Environ())
