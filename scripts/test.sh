@@ -153,16 +153,20 @@ race)
 	run_stock -timeout 25m -p $((cores + 1)) -race -cpu 1 -skip "$skip" $packages "$@"
 	;;
 long)
-	status=0
+	status=0 plans=
 	select_listed "$(system_tests | grep -Ev "^($e2e|$kernel|${agentsim#./}) ")"
-	run_both "$packages" "$cores" -timeout 45m -run "^($names)\$" "$@" || status=1
-	[ "${ONLY:-}" != release ] || exit $status
-	if prepare_seeded; then
-		"$tools/overlay" -go "$go" "$tools" test -count=1 -vet=off -run . $agentsim "$@" || status=1
+	if [ "${ONLY:-}" = release ]; then
+		: # CI runs all plans
+	elif prepare_seeded; then
+		# The plans use one core, so they run beside the rest. They have their own overlay, because each run rewrites it.
+		"$tools/overlay" -go "$go" "$tools/agents" test -count=1 -vet=off -run . $agentsim "$@" &
+		plans=$!
 	else
 		echo "$0: SKIPPED the plans of $agentsim, which need the seeded runtime" >&2
 		[ "${CI:-}" != true ] || status=1
 	fi
+	run_both "$packages" "$cores" -timeout 45m -run "^($names)\$" "$@" || status=1
+	[ -z "$plans" ] || wait "$plans" || status=1
 	exit $status
 	;;
 kernel)
