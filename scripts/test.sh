@@ -175,8 +175,8 @@ kernel)
 	run_stock -timeout 45m -race -run "^($names)\$" $packages "$@"
 	;;
 e2e)
-	# Most parallel tests wait for timers, but a cluster in Docker needs much of a core. Several at once stall each other's
-	# agents, so those tests have a process with a lower limit.
+	# Most parallel tests wait for timers, but a cluster in Docker needs much of a core. Several at once stall each
+	# other's agents, so those tests have a process with a lower limit.
 	docker='Test(Compose|ComposeSimulate|ManifestsInContainers|PartitionTutorial|SentinelRecipe|StatefulSetRollout)'
 	select_listed "$(system_tests | grep "^$e2e ")"
 	others=$(echo "$names" | tr '|' '\n' | grep -Evx "$docker" | paste -sd '|' -)
