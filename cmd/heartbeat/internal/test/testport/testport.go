@@ -7,8 +7,10 @@ package testport
 import (
 	"net"
 	"os"
+	"runtime"
 	"strconv"
 	"sync/atomic"
+	"syscall"
 	"testing"
 )
 
@@ -61,6 +63,11 @@ func Listen(t testing.TB) net.Listener {
 func join(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 func tryBind(address string) error {
+	// A child that is forked meanwhile would hold the port until its exec. On macOS, net takes this lock itself.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	tcp, err := net.Listen("tcp", address)
 	if err != nil {
 		return err
