@@ -122,7 +122,7 @@ func TestStartErrors(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var log logLines
-			s := resolve(t, append(baseSettings("n"), tt.pairs...)...)
+			s := resolve(t, append(baseSettings(t, "n"), tt.pairs...)...)
 			err := Run(t.Context(), Options{Settings: s, Stderr: &log})
 			blame, ok := errors.AsType[*config.Error](err)
 			if !ok || !strings.HasPrefix(blame.Problems[0].Err.Error(), tt.key+": ") {
@@ -145,7 +145,7 @@ func TestAFailedStartFreesEverything(t *testing.T) {
 	tcp := testport.Listen(t)
 	host, port, _ := net.SplitHostPort(tcp.Addr().String())
 	pairs := []string{"network.bind=" + host, "network.port=" + port, "api.address=" + testport.Address(t), "data_dir=" + t.TempDir()}
-	s := resolve(t, append(baseSettings("n"), pairs...)...)
+	s := resolve(t, append(baseSettings(t, "n"), pairs...)...)
 	if err := Run(t.Context(), Options{Settings: s, Stderr: &logLines{}}); err == nil {
 		t.Fatal("Run succeeds with a busy port")
 	}

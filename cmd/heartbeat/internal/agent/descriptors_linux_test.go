@@ -16,7 +16,7 @@ import (
 // answers again as soon as it may.
 func TestOutOfFileDescriptors(t *testing.T) {
 	a := begin(t, "a")
-	b := spawn(t, childFile("b", "network: {port: 0}\ncluster: {seeds: [\""+a.gossip+"\"]}"))
+	b := spawn(t, childFile("b", reservedPort(t)+"cluster: {seeds: [\""+a.gossip+"\"]}"))
 	waitState(t, a.api, "b", "alive")
 	pid := b.cmd.Process.Pid
 	var was unix.Rlimit

@@ -20,7 +20,7 @@ import (
 
 func spawnIn(t *testing.T, dir string, more ...string) *child {
 	t.Helper()
-	return spawn(t, childFile("n", "network: {port: 0}\ndata_dir: "+dir+"\n"+strings.Join(more, "\n")))
+	return spawn(t, childFile("n", reservedPort(t)+"data_dir: "+dir+"\n"+strings.Join(more, "\n")))
 }
 
 func (c *child) crash(t *testing.T) {

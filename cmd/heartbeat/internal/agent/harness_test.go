@@ -23,6 +23,7 @@ import (
 	"go.uber.org/goleak"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
 )
@@ -120,12 +121,19 @@ func (l *logLines) wait(t *testing.T, message string) map[string]any {
 	return fields
 }
 
-// baseSettings are those of a test: one machine, free ports, lines of JSON.
-func baseSettings(name string) []string {
+// baseSettings are those of a test: one machine, a reserved gossip port, lines of JSON.
+func baseSettings(t *testing.T, name string) []string {
+	port := testport.Reserve(t, "127.0.0.1")
 	return []string{
-		"profile=local", "node.name=" + name, "network.port=0", "api.address=127.0.0.1:0",
+		"profile=local", "node.name=" + name, fmt.Sprint("network.port=", port), "api.address=127.0.0.1:0",
 		"probe.interval=200ms", "probe.timeout=100ms", "log.format=json",
 	}
+}
+
+// reservedPort returns the line of a configuration file that sets the gossip port. With port 0, an agent may get the
+// address of a stopped one. It then counts as that host, renamed, or is contacted by the members of another test.
+func reservedPort(t *testing.T) string {
+	return fmt.Sprintf("network: {port: %d}\n", testport.Reserve(t, "127.0.0.1"))
 }
 
 func resolve(t *testing.T, pairs ...string) *config.Settings {
@@ -158,7 +166,7 @@ type running struct {
 // it is up.
 func begin(t *testing.T, name string, pairs ...string) *running {
 	t.Helper()
-	return beginWith(t, Options{Settings: resolve(t, slices.Concat(baseSettings(name), pairs)...)})
+	return beginWith(t, Options{Settings: resolve(t, slices.Concat(baseSettings(t, name), pairs)...)})
 }
 
 func beginWith(t *testing.T, opts Options) *running {

@@ -332,7 +332,7 @@ func FuzzDecodePast(f *testing.F) {
 func TestHistoryOutlivesSIGKILL(t *testing.T) {
 	a := begin(t, "a")
 	dir := t.TempDir()
-	config := childFile("b", fmt.Sprintf("data_dir: %s\nnetwork: {port: 0}\ncluster: {seeds: [%q]}\n", dir, a.gossip))
+	config := childFile("b", reservedPort(t)+fmt.Sprintf("data_dir: %s\ncluster: {seeds: [%q]}\n", dir, a.gossip))
 	b := spawn(t, config)
 	states := func(want ...string) {
 		t.Helper()

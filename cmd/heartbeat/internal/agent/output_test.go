@@ -47,7 +47,7 @@ func TestTheReaderOfTheLogGoesAway(t *testing.T) {
 	if err := syscall.Mkfifo(r.path, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b := spawn(t, childFile("b", "network: {port: 0}\ncluster: {seeds: [\""+a.gossip+"\"]}"), func(cmd *exec.Cmd) {
+	b := spawn(t, childFile("b", reservedPort(t)+"cluster: {seeds: [\""+a.gossip+"\"]}"), func(cmd *exec.Cmd) {
 		// Opening a FIFO for writing needs a reader, but reading one without a writer returns EOF at once.
 		// An idle reader holds the FIFO open until the writer exists.
 		idle, err := os.OpenFile(r.path, os.O_RDONLY|syscall.O_NONBLOCK, 0)

@@ -25,7 +25,7 @@ func TestSIGTERMAndSIGINTLeaveGracefully(t *testing.T) {
 	a := begin(t, "a")
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		name := "b" + fmt.Sprint(int(s))
-		b := spawn(t, childFile(name, "network: {port: 0}\ncluster: {seeds: [\""+a.gossip+"\"]}"))
+		b := spawn(t, childFile(name, reservedPort(t)+"cluster: {seeds: [\""+a.gossip+"\"]}"))
 		waitState(t, a.api, name, "alive")
 		b.signal(t, s)
 		if status := b.exit(t); status != 0 {
@@ -38,7 +38,7 @@ func TestSIGTERMAndSIGINTLeaveGracefully(t *testing.T) {
 // With an hour between two gossip rounds the news of the leave is never handed
 // on, so that only a second signal can end the agent before leave.timeout.
 func TestASecondSignalEndsAtOnce(t *testing.T) {
-	b := spawn(t, childFile("b", "network: {port: 0}\nleave: {timeout: 1m}\ngossip: {interval: 12s}\nsuspicion: {mult: 64}"))
+	b := spawn(t, childFile("b", reservedPort(t)+"leave: {timeout: 1m}\ngossip: {interval: 12s}\nsuspicion: {mult: 64}"))
 	c := begin(t, "c", "cluster.seeds="+b.gossip)
 	waitState(t, b.api, "c", "alive")
 	waitState(t, c.api, "b", "alive")
@@ -112,7 +112,7 @@ func waitSnapshot(t *testing.T, dir, want string) {
 }
 
 func TestSIGHUPReloadsAndNeverKills(t *testing.T) {
-	b := spawn(t, childFile("b", "network: {port: 0}"))
+	b := spawn(t, childFile("b", reservedPort(t)))
 	b.signal(t, syscall.SIGHUP)
 	b.log.wait(t, "reloaded the configuration")
 	if err := b.api.Health(t.Context()); err != nil {

@@ -30,7 +30,7 @@ func TestLeaveIsSavedBeforeItIsAnnounced(t *testing.T) {
 	for _, byAPI := range []bool{false, true} {
 		peer := begin(t, "peer")
 		var inTime atomic.Bool
-		pairs := slices.Concat(baseSettings("n"), []string{"data_dir=" + t.TempDir(), "cluster.seeds=" + peer.gossip})
+		pairs := slices.Concat(baseSettings(t, "n"), []string{"data_dir=" + t.TempDir(), "cluster.seeds=" + peer.gossip})
 		n := beginWith(t, Options{Settings: resolve(t, pairs...), replaceFile: func(path string, data []byte, mode fs.FileMode) error {
 			if s, _ := decodeSnapshot(data); s.Returning != nil {
 				seen, err := peer.api.Member(t.Context(), "n")

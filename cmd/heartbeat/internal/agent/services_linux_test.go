@@ -183,26 +183,48 @@ func TestServiceLimitIsSharedByFilesAndAPI(t *testing.T) {
 
 func TestServicesOfAClonedDataDir(t *testing.T) {
 	t.Parallel()
-	for _, namesItsOwner := range []bool{true, false} {
-		dir := t.TempDir()
-		original := begin(t, "original", "data_dir="+dir, "services.dir=")
-		noError(t, original.api.RegisterService(t.Context(), httpapi.ServiceRegistration{Name: "db"}))
-		original.stop()
-		noError(t, original.end(t))
-		if path := filepath.Join(dir, servicesName); namesItsOwner {
-			noError(t, os.Remove(filepath.Join(dir, snapshotName)))
-		} else { // as earlier versions wrote it
-			var kept services.Kept
-			data, err := os.ReadFile(path)
-			noError(t, err)
-			noError(t, unseal(servicesKind, servicesVersion, data, &kept))
-			data, err = seal(servicesKind, servicesVersion, kept)
-			noError(t, err)
-			noError(t, os.WriteFile(path, data, 0o600))
-		}
-		clone := spawnIn(t, dir)
-		noError(t, clone.api.RegisterService(t.Context(), httpapi.ServiceRegistration{Name: "own"}))
-		clone.waitShows(t, "own=1")
+	for name, tt := range map[string]struct {
+		copied      bool // otherwise the directory keeps its inode, as on a cloned disk
+		sameAddress bool
+		noOwner     bool // the file names no node, as earlier versions wrote it
+		want        string
+	}{
+		"cloned disk":                       {want: "own=1"},
+		"cloned disk of an earlier version": {noOwner: true, want: "own=1"},
+		"copy at the original's address":    {copied: true, sameAddress: true, want: "own=1"},
+		"renamed host":                      {sameAddress: true, want: "db=1 own=1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, port := t.TempDir(), reservedPort(t)
+			original := spawn(t, childFile("original", port+"data_dir: "+dir))
+			noError(t, original.api.RegisterService(t.Context(), httpapi.ServiceRegistration{Name: "db"}))
+			original.signal(t, syscall.SIGTERM)
+			if status := original.exit(t); status != 0 {
+				t.Fatalf("exit status %d", status)
+			}
+			if path := filepath.Join(dir, servicesName); tt.noOwner {
+				var kept services.Kept
+				data, err := os.ReadFile(path)
+				noError(t, err)
+				noError(t, unseal(servicesKind, servicesVersion, data, &kept))
+				data, err = seal(servicesKind, servicesVersion, kept)
+				noError(t, err)
+				noError(t, os.WriteFile(path, data, 0o600))
+			} else {
+				noError(t, os.Remove(filepath.Join(dir, snapshotName)))
+			}
+			if tt.copied {
+				files := os.DirFS(dir)
+				dir = t.TempDir()
+				noError(t, os.CopyFS(dir, files))
+			}
+			if !tt.sameAddress {
+				port = reservedPort(t)
+			}
+			next := spawn(t, childFile("n", port+"data_dir: "+dir))
+			noError(t, next.api.RegisterService(t.Context(), httpapi.ServiceRegistration{Name: "own"}))
+			next.waitShows(t, tt.want)
+		})
 	}
 }
 
@@ -213,7 +235,7 @@ func TestProcessOneReapsOrphans(t *testing.T) {
 	runs := filepath.Join(t.TempDir(), "runs")
 	text := `{name: web, checks: [{run: [sh, -c, "sleep 9 >&- 2>&- & echo >>` + runs + `"], every: 100ms}]}`
 	noError(t, os.WriteFile(filepath.Join(dir, "web.yaml"), []byte(text), 0o600))
-	c := spawn(t, childFile("n", "network: {port: 0}\nservices: {dir: "+dir+"}"), func(cmd *exec.Cmd) {
+	c := spawn(t, childFile("n", reservedPort(t)+"services: {dir: "+dir+"}"), func(cmd *exec.Cmd) {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID}
 	})
 	waitInstances(t, c.api, "web", "n/web:passing+")

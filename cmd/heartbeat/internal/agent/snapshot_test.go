@@ -367,7 +367,7 @@ func TestADiskThatHangs(t *testing.T) {
 	defer close(hangs)
 	dir := t.TempDir()
 	b := beginWith(t, Options{
-		Settings:    resolve(t, append(baseSettings("b"), "data_dir="+dir, "cluster.seeds="+a.gossip)...),
+		Settings:    resolve(t, append(baseSettings(t, "b"), "data_dir="+dir, "cluster.seeds="+a.gossip)...),
 		replaceFile: func(string, []byte, fs.FileMode) error { <-hangs; return nil },
 	})
 	waitState(t, a.api, "b", "alive")

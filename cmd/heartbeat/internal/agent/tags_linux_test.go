@@ -11,7 +11,7 @@ import (
 func TestTagsSurviveACrashUntilTheConfigurationChangesThem(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	start := func(node string) *child { return spawn(t, childFile("n, "+node, "network: {port: 0}\ndata_dir: "+dir)) }
+	start := func(node string) *child { return spawn(t, childFile("n, "+node, reservedPort(t)+"data_dir: "+dir)) }
 	c := start("ephemeral: true, tags: {a: file, b: file, c: file}")
 	set := map[string]string{"a": "api", "d": "api"}
 	c.setDiskFull(t, true)
@@ -45,7 +45,7 @@ func TestJoinAndForceLeaveAreSavedBeforeTheyAreAcknowledged(t *testing.T) {
 			t.Fatalf("after %s, the snapshot is %+v, %v", after, s, err)
 		}
 	}
-	other := spawn(t, childFile("other", "network: {port: 0}"))
+	other := spawn(t, childFile("other", reservedPort(t)))
 	noError(t, failure(c.api.Join(ctx, []string{other.gossip})))
 	wantSaved("join", 1, 0)
 	other.crash(t)

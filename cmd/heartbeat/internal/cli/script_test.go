@@ -17,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"heartbeat/cmd/heartbeat/internal/test/envtest"
+	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/testtier"
 )
@@ -67,6 +68,10 @@ func runScripts(t *testing.T, dir string) {
 			env.Defer(func() { _ = os.RemoveAll(dir) }) // only sockets of ended agents
 			env.Setenv("SOCK", "unix:"+dir)
 			env.Setenv("DOCKER_HOST", "unix://"+dir+"/no-docker") // `fault list` must not see the machine's containers
+			// Members keep contacting a killed agent's port, so no agent of another test may get it.
+			for _, name := range []string{"PORT1", "PORT2", "PORT3", "PORT4"} {
+				env.Setenv(name, strconv.Itoa(testport.Reserve(t, "127.0.0.1")))
+			}
 			if program != "" {
 				env.Setenv("PATH", filepath.Dir(program)+string(filepath.ListSeparator)+env.Getenv("PATH"))
 			}
