@@ -150,7 +150,7 @@ compose-down: ## stop and remove the containers, networks and volumes
 SYSTEM_PARTS := vet lint test-long race test-kernel test-e2e
 
 .PHONY: test-system
-test-system: ## run everything that `make test` omits (root, Docker, Chromium and more); reports every part that fails
+test-system: ## run lint, the race detector and all system tests (root, Docker, Chromium and more); reports every part that fails
 	@MAKE='$(MAKE)' scripts/parts.sh $(SYSTEM_PARTS)
 
 .PHONY: vet
@@ -169,7 +169,7 @@ race: ## the package tests of `make test` with the race detector (needs a C comp
 	@$(TEST_ENV) scripts/test.sh race $(TESTFLAGS)
 
 .PHONY: test-long
-test-long: build ## the slow tests of packages: long seeded simulations, other platforms, shells, a browser, chaos
+test-long: build ## the slow tests of packages: long seeded simulations, other platforms, shells, a browser, a short chaos run
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' scripts/test.sh long $(TESTFLAGS)
 
 .PHONY: test-kernel
