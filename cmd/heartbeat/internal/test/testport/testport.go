@@ -23,6 +23,9 @@ const (
 
 var attempts atomic.Int64
 
+// The first use of os.Process forks without syscall.ForkLock, to detect pidfd support. That must precede tryBind.
+var _, _ = os.FindProcess(os.Getpid())
+
 // Reserve returns a port of host that is free for TCP and UDP. No other test gets it until t ends.
 func Reserve(t testing.TB, host string) int {
 	t.Helper()
