@@ -2,8 +2,6 @@ package agent
 
 import (
 	"context"
-	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -23,17 +21,13 @@ func TestOutOfFileDescriptors(t *testing.T) {
 	if err := unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &was); err != nil {
 		t.Fatal(err)
 	}
-	open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
 	limit := func(files uint64) {
 		t.Helper()
 		if err := unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: files, Max: was.Max}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
-	limit(uint64(len(open)) / 2)
+	limit(3) // it bounds descriptor numbers, and only those of the standard streams are never free
 	another := client(t, httpapi.ClientConfig{Address: b.apiAddress})
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
