@@ -26,10 +26,11 @@ type Core struct {
 	rounds  rounds
 	totals  totals
 	shared  struct { // by views; valid while version is the core's
-		facts    []*fact
-		doubtful bool
-		losesTie bool
-		version  uint64
+		facts     []*fact
+		probation []probationEnd
+		doubtful  bool
+		losesTie  bool
+		version   uint64
 	}
 }
 
@@ -133,9 +134,13 @@ func (c *Core) Ignored() uint64 { return c.totals.ignored }
 func (c *Core) View(now time.Time) *View {
 	if c.shared.version != c.version {
 		c.shared.facts = make([]*fact, 0, c.table.members())
+		c.shared.probation = nil
 		for _, r := range c.table.rows {
 			if r.fact.state != 0 {
 				c.shared.facts = append(c.shared.facts, r.fact)
+			}
+			if r.phase == phaseProbation {
+				c.shared.probation = append(c.shared.probation, probationEnd{r.fact.name, r.trial.end()})
 			}
 		}
 		c.shared.version, c.shared.doubtful, c.shared.losesTie = c.version, c.mayBeMinority(), c.losesTie()
@@ -151,6 +156,7 @@ func (c *Core) View(now time.Time) *View {
 		losesTie:  c.shared.losesTie,
 		counts:    c.table.counts,
 		facts:     c.shared.facts,
+		probation: c.shared.probation,
 		via:       c.table.via,
 	}
 }

@@ -164,8 +164,7 @@ func (c *Core) decideUnreliable(r *row, in Doubt) {
 	c.transition(r, phaseProbation, r.fact.inc, EntryUnreliable, SourceRule, why, witnesses...)
 	r.past.flaps, r.past.patient.answered = max(r.past.flaps, maxDoublings+1), 0
 	c.totals.tally.Unreliable++
-	c.totals.tally.Probations++
-	c.write(EntryProbation, r.fact, r.fact.inc, "", SourceRule, reason.Probation{Takes: r.trial.takes})
+	c.reportProbation(r, r.fact.inc, reason.Probation{Takes: r.trial.takes})
 }
 
 // reviewInMassFailure takes a time that does not grow with the cluster. The rounds decide on the suspect (rule 14,

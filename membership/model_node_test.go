@@ -493,7 +493,7 @@ func (n *node) step(in Input) {
 
 func (n *node) execute(e Effect) {
 	switch e := e.(type) {
-	case Changed, Reachability, RouteChanged: // the oracle is the subscriber
+	case Changed, Reachability, RouteChanged, ProbationBegan: // the oracle is the subscriber
 	case Probe:
 		n.probeSuspect(e)
 	case PatientProbe:

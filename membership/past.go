@@ -168,8 +168,7 @@ func (c *Core) tries(r *row, f fact) bool {
 			return false
 		}
 		r.trial = trial{takes: c.cfg.Verdicts.Probation << min(flaps-1, maxDoublings), clean: c.now}
-		c.totals.tally.Probations++
-		c.write(EntryProbation, r.fact, f.inc, "", SourceRule, reason.Probation{Flaps: flaps, Takes: r.trial.takes})
+		c.reportProbation(r, f.inc, reason.Probation{Flaps: flaps, Takes: r.trial.takes})
 	}
 	f.since = r.fact.since
 	c.become(r, phaseProbation, f)
@@ -182,6 +181,7 @@ func (c *Core) accusedOnTrial(r *row, inc uint32, accuser string) {
 	w := c.table.get(accuser)
 	if r.phase == phaseProbation && inc >= r.fact.inc && accuser != r.trial.blamer && w != nil && w.fact.state == Alive {
 		r.trial.clean, r.trial.blamer = c.now, w.fact.name
+		c.version++ // views show the end
 		c.touch(r)
 	}
 }

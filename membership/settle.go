@@ -88,7 +88,7 @@ func (c *Core) deadline(r *row) time.Duration {
 		return r.suspicion.since + c.cfg.SuspicionLapse
 	// a silent member stays on probation while the isolation check probes it
 	case r.phase == phaseProbation && r.missedAt == 0:
-		return r.trial.clean + r.trial.takes
+		return r.trial.end()
 	case f.state.gone() && r.phase.engineHolds() && r.missedAt == 0:
 		return f.since + c.cfg.SuspicionLapse
 	case !r.phase.engineHolds() && !f.local:

@@ -516,6 +516,9 @@ func formatEffects(effects []Effect) string {
 		case PatientProbe:
 			fmt.Fprintf(&out, "look at %s at %v patiently, with %d controls\n", e.Subject.Name, e.Subject.Addr, len(e.Controls))
 			continue
+		case ProbationBegan:
+			fmt.Fprintf(&out, "%s is on probation until +%v\n", e.Subject, e.Until.Sub(epoch))
+			continue
 		case RouteChanged:
 			fmt.Fprintf(&out, "%s is reached via %q\n", e.Subject, e.Via)
 			continue
@@ -592,6 +595,9 @@ func formatView(v *View) string {
 		}
 		if m.Unreachable {
 			out.WriteString(" unreachable")
+		}
+		if end := v.ProbationEnd(m.Name); !end.IsZero() {
+			fmt.Fprintf(&out, " probation-end=+%v", end.Sub(epoch))
 		}
 		if m.Via != "" {
 			out.WriteString(" via=" + m.Via)

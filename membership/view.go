@@ -58,6 +58,7 @@ type View struct {
 	losesTie  bool
 	counts    [Left + 1]int
 	facts     []*fact
+	probation []probationEnd
 	via       map[string]string
 }
 

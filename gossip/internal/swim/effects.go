@@ -80,6 +80,8 @@ func (d *Detector) apply(effect membership.Effect) {
 		if d.hooks.OnRoute != nil {
 			d.hooks.OnRoute()
 		}
+	case membership.ProbationBegan:
+		d.Go(func(context.Context) { d.logProbation(e) })
 	case membership.Listen:
 		if at := d.tap.LastHeard(e.Subject.Name, e.Subject.Addr); !at.IsZero() {
 			d.inbox.Put(membership.Heard{Subject: e.Subject.Name, At: at})
@@ -99,6 +101,11 @@ func (d *Detector) apply(effect membership.Effect) {
 	case membership.Refute: // memberlist refutes, unless the incarnation is older than its own
 		d.tap.TellEngine(wire.EncodeSuspect(d.cfg.Name, e.Witness, e.Incarnation))
 	}
+}
+
+func (d *Detector) logProbation(p membership.ProbationBegan) {
+	d.cfg.Log.Info().Str("event", "probation").Str("member", p.Subject).Time("until", p.Until).
+		Msgf("%s is running, but on probation: %s", p.Subject, p.Reason)
 }
 
 // inquiry is the lifetime of the probes of one suspect.
