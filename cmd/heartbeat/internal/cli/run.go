@@ -68,7 +68,7 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 }
 
 func (a *app) run(ctx context.Context, args []string) error {
-	inv, err := a.parse(args)
+	inv, err := a.parse(a.withoutServiceDefaults(args))
 	if err != nil {
 		return err
 	}

@@ -125,6 +125,9 @@ func loadExperiment(c *cli.Context) (e *simulator.Experiment, note string, err e
 // badScenario is the failure for a scenario that cannot be used.
 func badScenario(err error) error {
 	f := &failure{code: exitUsage, err: err}
+	if errors.Is(err, os.ErrNotExist) && inComposeService() {
+		f.hint = composeFileHint
+	}
 	if list, ok := errors.AsType[scenario.Errors](err); ok && len(list) > 1 {
 		f.err = errors.New("invalid scenario:\n  " + strings.ReplaceAll(err.Error(), "\n", "\n  "))
 	}
