@@ -117,10 +117,8 @@ func Compare(ctx context.Context, e *Experiment, arms []Arm, opts Options) (*res
 	if len(arms) < 2 {
 		return nil, errors.New("a comparison requires at least two arms")
 	}
-	for i, a := range arms {
-		if slices.ContainsFunc(arms[:i], func(b Arm) bool { return b.Label == a.Label }) {
-			return nil, fmt.Errorf("two arms are named %q: give each a unique label", a.Label)
-		}
+	if err := checkLabels(arms); err != nil {
+		return nil, err
 	}
 	done, partial, err := runArms(ctx, e, arms, opts)
 	if done == nil {
@@ -134,6 +132,15 @@ func Compare(ctx context.Context, e *Experiment, arms []Arm, opts Options) (*res
 		}
 	}
 	return c, cmp.Or(err, alignTimelines(e, arms, done))
+}
+
+func checkLabels(arms []Arm) error {
+	for i, a := range arms {
+		if slices.ContainsFunc(arms[:i], func(b Arm) bool { return b.Label == a.Label }) {
+			return fmt.Errorf("two arms are named %q: give each a unique label", a.Label)
+		}
+	}
+	return nil
 }
 
 // alignTimelines shows the same seed in all arms that ran, which are the first ones.

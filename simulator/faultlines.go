@@ -30,7 +30,7 @@ func faultLines(sc *scenario.Scenario, runs []oracle.RunResult) (lines []result.
 		name, at := faultName(sc, i, accountsOf(runs, i)), oracle.Number(st.At.Seconds())
 		k := slices.IndexFunc(lines, func(l result.Fault) bool { return l.Fault == name })
 		if k < 0 {
-			k, lines = len(lines), append(lines, result.Fault{Fault: name, At: at})
+			k, lines = len(lines), append(lines, result.Fault{Fault: name, Kind: faultKind(&st), At: at})
 		}
 		lines[k].At, lines[k].Steps = min(lines[k].At, at), append(lines[k].Steps, i)
 	}
@@ -59,6 +59,20 @@ func faultLines(sc *scenario.Scenario, runs []oracle.RunResult) (lines []result.
 		lines = append(lines, rest)
 	}
 	return lines, nil
+}
+
+func faultKind(st *scenario.Step) string {
+	switch {
+	case st.Kill != nil && st.Kill.Machine:
+		return result.DeadHost
+	case st.Kill != nil, st.Restart != nil && !st.Restart.Graceful:
+		return result.KilledProcess
+	case st.Pause != nil && st.Pause.Machine:
+		return result.FrozenHost
+	case st.Pause != nil:
+		return result.PausedProcess
+	}
+	return ""
 }
 
 func label(line int) string {

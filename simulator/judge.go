@@ -18,9 +18,9 @@ type recorder struct {
 	experiment *Experiment
 	judge      *oracle.Judge  // nil before time 0
 	index      map[string]int // nodes of the plan by name
-	trace      *tracer        // nil without
-	hash       hash.Hash      // of the trace, and of what a trace leaves out
-	err        error          // the first input that the oracle refused
+	trace      *tracer
+	hash       hash.Hash // of the trace, and of what a trace leaves out
+	err        error     // the first input that the oracle refused
 	ended      bool
 	plan       *scenario.Plan
 	links      []oracle.LinkReport
@@ -150,8 +150,8 @@ func loadSample(node int, from, to time.Duration, l engine.Load) oracle.LoadSamp
 	}
 }
 
-// Notes implements engine.Recorder: they are for traces alone.
-func (r *recorder) Notes() bool { return r.trace != nil }
+// Notes implements engine.Recorder: the story of a suspicion has the testimonies.
+func (r *recorder) Notes() bool { return true }
 
 // Noted implements engine.Recorder.
 func (r *recorder) Noted(at time.Duration, observer int, e membership.Entry) {

@@ -25,6 +25,8 @@ type LoadOptions struct {
 	// Faults are names from LoadFaults. Each is measured at each of the sizes FaultNodes, beside memberlist.
 	Faults     []string
 	FaultNodes []int
+	// Measured, when not nil, gets each idle size as soon as it is done.
+	Measured func(result.LoadPoint)
 }
 
 // DefaultAccuracy is what the baselines of a load curve have to achieve: a crash
@@ -75,16 +77,19 @@ func LoadCurve(ctx context.Context, nodes []int, opts LoadOptions) (*result.Load
 		c.Points = append(c.Points, point)
 		arms = append(arms, Arm{Label: fmt.Sprintf("nodes=%d", n), Set: []string{fmt.Sprintf("nodes=%d", n)}})
 	}
-	done, partial, err := runArms(ctx, e, arms, opts.Options)
+	var aborted error
+	done, partial, err := runEach(ctx, e, arms, opts.Options, func(i int, res *result.Result) {
+		if brokenOff := measure(&c.Points[i], res); brokenOff != "" {
+			aborted = cmp.Or(aborted, fmt.Errorf("%s: %s", arms[i].Label, brokenOff))
+		} else if opts.Measured != nil {
+			opts.Measured(c.Points[i])
+		}
+	})
 	if done == nil {
 		return nil, err
 	}
 	c.Points, c.Partial = c.Points[:len(done)], partial
-	for i, arm := range done {
-		if brokenOff := measure(&c.Points[i], arm.Result); brokenOff != "" && err == nil {
-			err = fmt.Errorf("%s: %s", arm.Label, brokenOff)
-		}
-	}
+	err = cmp.Or(err, aborted)
 	if err != nil || partial {
 		return c, err
 	}

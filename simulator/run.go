@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -142,13 +143,16 @@ func describe(e *Experiment, seeds scenario.Seeds, opts Options) (*result.Result
 		Scenario: result.Scenario{
 			Name: sc.Name, Description: sc.Description, Source: e.source, Set: e.set, Words: words.String(),
 			Profile: string(sc.Cluster.Profile), Detector: sc.Cluster.Detector, Changed: sc.Cluster.Settings,
-			Nodes: sc.Cluster.Nodes, End: oracle.Number(sc.End().Seconds()),
+			Nodes: sc.Cluster.Nodes, End: oracle.Number(sc.End().Seconds()), Lossy: lossy(sc),
 		},
 		Engine:   opts.Engine.Name(),
 		Settings: make(map[string]string),
 		Seeds:    seeds.String(),
 		Command:  opts.Command,
 		Machine:  result.Machine{OS: runtime.GOOS, Arch: runtime.GOARCH, CPUs: runtime.NumCPU(), Go: runtime.Version(), Version: opts.Version, Build: opts.build()},
+	}
+	for _, name := range slices.Sorted(maps.Keys(sc.Zones)) {
+		res.Scenario.Zones = append(res.Scenario.Zones, result.Zone{Name: name, Nodes: sc.Zones[name].Nodes.String()})
 	}
 	for _, s := range gossip.Settings() {
 		if strings.HasPrefix(s.Key, "node.") || strings.HasPrefix(s.Key, "network.bind") {
@@ -167,6 +171,16 @@ func describe(e *Experiment, seeds scenario.Seeds, opts Options) (*result.Result
 		break
 	}
 	return res, nil
+}
+
+func lossy(sc *scenario.Scenario) bool {
+	for _, zone := range sc.Zones {
+		if zone.Loss > 0 {
+			return true
+		}
+	}
+	loses := func(st scenario.Step) bool { return st.Link != nil && st.Link.Loss > 0 }
+	return sc.Network.Loss > 0 || slices.ContainsFunc(sc.Timeline, loses)
 }
 
 // runAll runs the seeds and returns what was finished, in the order of the

@@ -16,7 +16,7 @@ import (
 
 // playSeed plays a job's seed in this process.
 func playSeed(ctx context.Context, on engine.Engine, e *Experiment, j job, passed func(time.Duration)) (run oracle.RunResult, err error) {
-	// In virtual time the trace is always made, so that writing it to a file changes nothing inside the run.
+	// The trace is always made, so that writing it to a file changes nothing inside the run.
 	rec := &recorder{experiment: e, hash: sha256.New()}
 	var out io.Writer = rec.hash
 	if j.Trace != "" {
@@ -27,9 +27,7 @@ func playSeed(ctx context.Context, on engine.Engine, e *Experiment, j job, passe
 		defer func() { err = errors.Join(err, f.Close()) }()
 		out = io.MultiWriter(out, f)
 	}
-	if j.Trace != "" || !on.RealTime() {
-		rec.trace = newTracer(out, e.Scenario)
-	}
+	rec.trace = newTracer(out, e.Scenario)
 	measured, err := on.Play(ctx, e.Scenario, j.Seed, rec, passed)
 	err = errors.Join(err, rec.trace.close())
 	brokenOff := errors.Is(err, engine.ErrNoAgreement) || errors.Is(err, engine.ErrAgentFailed)
@@ -60,6 +58,7 @@ func playSeed(ctx context.Context, on engine.Engine, e *Experiment, j job, passe
 	}
 	if run, err = judge.Finish(); err == nil && rec.ended {
 		run.Links = oracle.JudgeLinks(rec.plan, rec.links)
+		run.Dissemination, run.Suspicion = rec.trace.log.Result()
 	}
 	if !on.RealTime() {
 		run.TraceHash, run.Exact = fmt.Sprintf("%x", rec.hash.Sum(nil)[:8]), replay.Active(j.Seed)

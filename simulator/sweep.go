@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -17,48 +18,78 @@ const MaxPoints = 400
 
 // Sweep runs the experiment under every combination of the values of one or
 // two parameters. All combinations are checked before the first is run.
+// The values of the key result.ArmKey are arms, as ParseArm reads them.
 //
 // When ctx ends early the result has the combinations that were begun and is
 // marked as partial, and the error is nil. opts.TraceDir is not used.
 func Sweep(ctx context.Context, e *Experiment, params []result.Parameter, opts Options) (*result.Sweep, error) {
-	points, err := combinations(params)
+	arms, labeled, err := combinations(params)
 	if err != nil {
 		return nil, err
-	}
-	var arms []Arm
-	for _, set := range points {
-		arms = append(arms, Arm{Label: strings.Join(set, " "), Set: set})
 	}
 	done, partial, err := runArms(ctx, e, arms, opts)
 	if done == nil {
 		return nil, err
 	}
-	return &result.Sweep{Version: result.Version, Parameters: params, Points: done, Partial: partial}, err
+	return &result.Sweep{Version: result.Version, Parameters: labeled, Points: done, Partial: partial}, err
 }
 
-// combinations are the overrides of all points, the last parameter varying
-// fastest.
-func combinations(params []result.Parameter) ([][]string, error) {
+// combinations returns all points, the last parameter varying fastest, and the parameters with each arm's label.
+func combinations(params []result.Parameter) (points []Arm, labeled []result.Parameter, err error) {
 	if len(params) < 1 || len(params) > 2 {
-		return nil, fmt.Errorf("a sweep requires one or two parameters, not %d", len(params))
+		return nil, nil, fmt.Errorf("a sweep requires one or two parameters, not %d", len(params))
 	}
-	points := [][]string{nil}
+	points = []Arm{{}}
 	for i, p := range params {
 		if i > 0 && p.Key == params[0].Key {
-			return nil, fmt.Errorf("%s is varied twice: list all its values in one --vary", p.Key)
+			return nil, nil, fmt.Errorf("%s is varied twice: list all its values in one --vary", p.Key)
 		}
-		var more [][]string
+		values, err := valuesOf(p, params)
+		if err != nil {
+			return nil, nil, err
+		}
+		labeled = append(labeled, result.Parameter{Key: p.Key})
+		for _, v := range values {
+			labeled[i].Values = append(labeled[i].Values, v.Label)
+		}
+		var more []Arm
 		for _, before := range points {
-			for _, v := range p.Values {
-				more = append(more, append(slices.Clone(before), p.Key+"="+v))
+			for _, v := range values {
+				more = append(more, Arm{
+					Label: strings.TrimSpace(before.Label + " " + p.Key + "=" + v.Label),
+					Set:   append([]string{}, slices.Concat(before.Set, v.Set)...), Scenario: cmp.Or(before.Scenario, v.Scenario),
+				})
 			}
 		}
 		points = more
 	}
 	if len(points) > MaxPoints {
-		return nil, fmt.Errorf("the sweep has %d combinations: the limit is %d", len(points), MaxPoints)
+		return nil, nil, fmt.Errorf("the sweep has %d combinations: the limit is %d", len(points), MaxPoints)
 	}
-	return points, nil
+	return points, labeled, nil
+}
+
+// valuesOf returns an arm for each value of one of the parameters.
+func valuesOf(p result.Parameter, params []result.Parameter) (arms []Arm, err error) {
+	if p.Key != result.ArmKey {
+		for _, v := range p.Values {
+			arms = append(arms, Arm{Label: v, Set: []string{p.Key + "=" + v}})
+		}
+		return arms, nil
+	}
+	for _, v := range p.Values {
+		arm, err := ParseArm(v)
+		if err != nil {
+			return nil, err
+		}
+		for _, varied := range params {
+			if slices.ContainsFunc(arm.Set, func(kv string) bool { return strings.HasPrefix(kv, varied.Key+"=") }) {
+				return nil, fmt.Errorf("the arm %q sets %s, which the sweep varies: remove one of the two", arm.Label, varied.Key)
+			}
+		}
+		arms = append(arms, arm)
+	}
+	return arms, checkLabels(arms)
 }
 
 // ParseParameters reads the parameters of a sweep, each as ParseParameter does.
@@ -71,7 +102,7 @@ func ParseParameters(texts []string) ([]result.Parameter, error) {
 		}
 		params = append(params, p)
 	}
-	_, err := combinations(params)
+	_, _, err := combinations(params)
 	return params, err
 }
 
@@ -90,7 +121,7 @@ func ParseParameter(text string) (result.Parameter, error) {
 	}
 	for part := range strings.SplitSeq(list, ",") {
 		values := []string{strings.TrimSpace(part)}
-		if strings.Contains(part, "..") {
+		if p.Key != result.ArmKey && strings.Contains(part, "..") {
 			var err error
 			if values, err = parseRange(values[0]); err != nil {
 				return p, fmt.Errorf("%s: %w", text, err)
@@ -161,18 +192,41 @@ func parseRange(text string) ([]string, error) {
 	return nil, fmt.Errorf("invalid range %s: both ends and the step must all be numbers, shares such as 1%%, or durations such as 100ms", text)
 }
 
-// runArms runs what each arm makes of the experiment. It returns
-// those that were begun; nil when one cannot be run at all, since then nothing
-// was.
+// runArms is runEach, followed by the runs with the faults that the scenario lacks.
 func runArms(ctx context.Context, e *Experiment, arms []Arm, opts Options) (done []result.Arm, partial bool, err error) {
 	opts.TraceDir = ""
-	var exps []*Experiment
+	done, partial, err = runEach(ctx, e, arms, opts, nil)
+	if partial || err != nil {
+		return done, partial, err
+	}
+	exps, err := experiments(e, arms)
+	if err != nil {
+		return nil, false, err
+	}
+	partial, err = runExtra(ctx, exps, done, opts)
+	return done, partial, err
+}
+
+func experiments(e *Experiment, arms []Arm) (exps []*Experiment, err error) {
 	for _, arm := range arms {
 		exp, err := arm.of(e)
 		if err != nil {
-			return nil, false, fmt.Errorf("%s: %w", arm.Label, err)
+			return nil, fmt.Errorf("%s: %w", arm.Label, err)
 		}
 		exps = append(exps, exp)
+	}
+	return exps, nil
+}
+
+// runEach runs what each arm makes of the experiment, and passes each result to finished unless that is nil. It returns
+// the arms that were begun; nil when one cannot be run at all, since then nothing was.
+func runEach(
+	ctx context.Context, e *Experiment, arms []Arm, opts Options, finished func(arm int, res *result.Result),
+) (done []result.Arm, partial bool, err error) {
+	opts.TraceDir = ""
+	exps, err := experiments(e, arms)
+	if err != nil {
+		return nil, false, err
 	}
 	done = []result.Arm{}
 	for i, exp := range exps {
@@ -182,14 +236,14 @@ func runArms(ctx context.Context, e *Experiment, arms []Arm, opts Options) (done
 		res, err := Run(ctx, exp, opts)
 		if res != nil && len(res.Runs) > 0 {
 			done = append(done, result.Arm{Label: arms[i].Label, Set: arms[i].Set, Result: res})
+			if finished != nil {
+				finished(i, res)
+			}
 		}
 		if err != nil {
 			return done, true, fmt.Errorf("%s: %w", arms[i].Label, err)
 		}
 		partial = partial || res.Partial
 	}
-	if !partial {
-		partial, err = runExtra(ctx, exps, done, opts)
-	}
-	return done, partial, err
+	return done, partial, nil
 }

@@ -91,6 +91,7 @@ var timeMetrics = []timeMetric{
 	{"process_detection", func(r *RunResult) []float64 { return r.ofCrashes(only(false, (*Crash).values)) }},
 	{"host_detection", func(r *RunResult) []float64 { return r.ofCrashes(only(true, (*Crash).values)) }},
 	{"host_unreachable", func(r *RunResult) []float64 { return r.ofCrashes(only(true, (*Crash).unreachableValues)) }},
+	{"dissemination", (*RunResult).disseminationTimes},
 }
 
 // only restricts values to dead hosts, or to killed processes.
@@ -188,6 +189,8 @@ var timeLevels = slices.Concat(
 	percentiles("process_detection", 0.5),
 	percentiles("host_detection", 0.5),
 	[]levelMetric{{name: "recovery_max", unit: "s", value: (*RunResult).recovery}},
+	percentiles("host_unreachable", 0.5),
+	percentiles("dissemination", 0.5),
 )
 
 // percentiles makes levels of a time metric. What never happened counts as the length of the run, which is the

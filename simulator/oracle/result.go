@@ -34,6 +34,10 @@ type RunResult struct {
 	Accusations Classes `json:"accusations"`
 	// Refutations counts the incarnations with which nodes refuted suspicions.
 	Refutations int `json:"refutations"`
+	// Dissemination sums up how the suspicions spread.
+	Dissemination Dissemination `json:"dissemination,omitzero"`
+	// Suspicion is the one with the first false positive, or else the first verdict, or else the widest spread.
+	Suspicion *Suspicion `json:"suspicion,omitempty"`
 	// ViewChanges counts changes of a member's state in a node's view. A newly started process's first discovery of a
 	// member does not count.
 	ViewChanges Changes `json:"view_changes"`

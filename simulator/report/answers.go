@@ -15,13 +15,13 @@ const headlineChanges = 2
 
 // changes says how an arm differs from the first, and returns the kinds of its significant changes. With few seeds,
 // a note says for all of them that they may be chance.
-func (o *overview) changes(arm int, few bool) (text string, kinds []string) {
+func (o *overview) changes(arm int) (text string, kinds []string) {
 	var firm, doubtful phrases
 	var trends []int
 	for _, c := range o.columns {
 		r, trend := c.readings[arm], c.trend(arm)
-		certain := r.significant || few || c.tests == nil
-		sideEffect := c.unless != nil && !r.significant
+		certain := r.significant || o.few || c.tests == nil
+		sideEffect := o.isSideEffect(&c) && !r.significant
 		kinds = append(kinds, r.kind)
 		if trend == 0 || sideEffect || c.reclassified(o.arms, arm) {
 			continue
@@ -63,7 +63,7 @@ func direction(r *oracle.Row) (word, kind string) {
 
 // sweepBanner gives the range of the measure that varies most, with the points at its two ends.
 func sweepBanner(s *result.Sweep, o *overview) *banner {
-	b := &banner{Kind: "warn", Text: cmp.Or(similarText(o.columns), "no difference was measured")}
+	b := &banner{Kind: "warn", Text: "no clear difference between the points"}
 	if c := o.main(); c != nil {
 		with := func(end reading) string {
 			var labels []string
@@ -72,10 +72,19 @@ func sweepBanner(s *result.Sweep, o *overview) *banner {
 					labels = append(labels, o.arms[i].Label)
 				}
 			}
+			if len(s.Parameters) > 1 && len(labels) > 1 {
+				return end.text + " at " + many(len(labels), "point")
+			}
 			return end.text + " with " + clean(labelList(labels))
 		}
 		least, most := c.extremes()
 		b.Text = c.name() + ": from " + with(least) + " to " + with(most)
+		switch {
+		case o.failsTest(c):
+			b.Text += " (may be chance)"
+		case c.tests == nil:
+			b.Text += " (not tested for chance)"
+		}
 	}
 	return b.unlessIncomplete(s.Points, s.Partial)
 }

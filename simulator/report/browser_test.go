@@ -205,3 +205,13 @@ func TestPageCanBeUsed(t *testing.T) {
 	}
 	b.Quiet()
 }
+
+func TestLanesInABrowser(t *testing.T) {
+	testtier.System(t)
+	b := open(t, start(t), "hostile")
+	got := browsertest.Eval[[]string](b, "[...document.querySelectorAll('[data-lane] title')].map((e) => e.textContent)")
+	if len(got) != 3 || !strings.HasPrefix(got[1], "</script><img") || !strings.HasSuffix(got[1], ": suspect from 1 s") {
+		t.Errorf("the lane has the states %q", got)
+	}
+	b.Quiet()
+}

@@ -14,6 +14,8 @@ type chart struct {
 	Y     axis     `json:"y"`
 	Lines []series `json:"lines"`
 	Marks []mark   `json:"marks,omitempty"`
+	// Lanes are drawn in place of lines, each as a bar of states over X.
+	Lanes []oracle.SuspicionView `json:"lanes,omitempty"`
 }
 
 // axis says how one direction is scaled.
@@ -26,6 +28,10 @@ type axis struct {
 	Percent bool `json:"percent,omitempty"`
 	// Ticks, when not empty, are the values named on a logarithmic axis.
 	Ticks []float64 `json:"ticks,omitempty"`
+	// Fit lets a linear axis begin near its smallest value, and not at 0.
+	Fit bool `json:"fit,omitempty"`
+	// Names, when not empty, are the ticks of such an axis.
+	Names []mark `json:"names,omitempty"`
 }
 
 // series is one line.

@@ -18,7 +18,7 @@ func comparisonBanner(c *result.Comparison) *banner {
 	var lines, kinds []string
 	o := overviewOf(c)
 	for i := 1; i < len(c.Arms); i++ {
-		line, own := o.changes(i, seedsNeeded(c) > 0)
+		line, own := o.changes(i)
 		lines, kinds = append(lines, clean(line)), append(kinds, own...)
 	}
 	b := &banner{Kind: "warn", Text: cmp.Or(strings.Join(lines, "\n"), "only one arm has run")}

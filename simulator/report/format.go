@@ -173,6 +173,8 @@ var names = map[string]name{
 	"host_detection":                        {full: "dead host"},
 	"process_detection_p50":                 {full: "killed process, median"},
 	"host_detection_p50":                    {full: "dead host, median"},
+	"host_unreachable_p50":                  {full: "dead host unreachable, median"},
+	"dissemination_p50":                     {full: "all know a suspicion, median"},
 	"cpu":                                   {full: "CPU per run"},
 	"detection_p50":                         {full: "detection, median"},
 	"detection_p99":                         {full: "detection, p99"},

@@ -120,6 +120,10 @@ func hostile(t testing.TB) *result.Result {
 	}
 	for i := range r.Runs {
 		run := &r.Runs[i]
+		run.Suspicion = &oracle.Suspicion{
+			Subject: attack, Steps: []oracle.SuspicionStep{{At: 1, Kind: attack, Text: attack, Spread: attack}},
+			Views: []oracle.SuspicionView{{Observer: attack, Changes: []oracle.StateChange{{At: 1, State: "suspect"}, {At: 2, State: attack}}}},
+		}
 		for k := range run.Bands {
 			run.Bands[k].Kind, run.Bands[k].Text = attack, attack
 		}

@@ -44,7 +44,7 @@ func (p *page) overview(o *overview) {
 		t := &grid{Caption: c.name(), Head: []string{"arm", "<share of the largest", "<value"}}
 		for i, arm := range o.arms {
 			length := gridCell{Bar: &bar{Level: 100 * c.share(i)}}
-			t.Rows = append(t.Rows, gridRow{[]gridCell{{Text: arm.Label}, length, {Text: c.readings[i].cell(), Kind: c.readings[i].kind}}})
+			t.Rows = append(t.Rows, gridRow{[]gridCell{{Text: withDetector(arm.Label, o.arms, i)}, length, {Text: c.readings[i].cell(), Kind: c.readings[i].kind}}})
 		}
 		switch chart := (part{Table: t, Half: true}); {
 		case c == o.main():
@@ -157,8 +157,10 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 			varied = append(varied, parameterName(v.Key))
 		}
 		p.Title, p.Description = first.Scenario.Name+": sweep of "+strings.Join(varied, " and "), description(s.Points...)
-		o := overviewOf(&result.Comparison{Arms: s.Points})
-		p.Banner, p.About = sweepBanner(s, o), []string{briefly(s.Points)}
+		c := asComparison(s)
+		o := overviewOf(c)
+		p.Banner, p.About = sweepBanner(s, o), []string{briefly(s.Points), chanceNote(c)}
+		p.curves(planeOf(s), o)
 		p.overview(o)
 		p.faults(s.Points...)
 		p.Data.Heat = armHeat(s.Points)

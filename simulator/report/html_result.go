@@ -30,7 +30,12 @@ func HTML(w io.Writer, r *result.Result) error {
 	}
 	if r.Summary.Runs > r.Summary.BrokenOff {
 		p.Points = []string{"Load per node: " + loadText(r)}
-		p.heat("Nodes declared failed over time")
+		p.suspicion(r)
+		if slices.ContainsFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Heat.Rows) > 0 }) {
+			p.heat("Nodes declared failed over time")
+		} else { // the heatmap would be blank
+			p.Data.Heat = nil
+		}
 		p.declared(r)
 		p.links(r)
 		p.statistics(r)
@@ -96,7 +101,7 @@ func (p *page) examples(r *result.Result) {
 		}
 		t.Rows = append(t.Rows, line)
 	}
-	parts := []part{{Table: t}, {Text: "heartbeat simulate explain DIR --seed N --node NODE shows a node's timeline."}}
+	parts := []part{{Table: t}, {Text: "heartbeat simulate explain DIR --seed N --node NODE tells how a verdict came about."}}
 	p.Sections = append(p.Sections, section{ID: "examples", Title: "False positives", Parts: parts})
 }
 
@@ -130,6 +135,9 @@ func (p *page) runs(r *result.Result) {
 		line := row("", figure(run.Joined), count(run.Verdicts.False()), count(run.Verdicts.Justified.Sum()), count(run.Accusations.Sum()), count(run.Refutations),
 			slowest, figure(run.Convergence.Settled), figure(run.Load.UDP.BytesOut), figure(run.Load.TCP.BytesOut), cpu)
 		line.Cells[0] = seedCell(run.Seed)
+		if p.Data.Heat == nil {
+			line.Cells[0].Seed = ""
+		}
 		if run.Verdicts.False() > 0 {
 			line.Cells[2].Kind = "bad"
 		}

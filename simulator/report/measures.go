@@ -38,6 +38,8 @@ const (
 	healedTitle  = "recovery\nafter repair"
 	missedTitle  = "crashes that\na node missed"
 	packetsTitle = "packets/s\nper node"
+
+	disseminationTitle = "all know a\nsuspicion after"
 )
 
 // measures returns all measures, the most important first.
@@ -69,7 +71,10 @@ func measures() []measure {
 		detection(processTitle, "process_detection", true),
 		{title: "false positives\nin extra runs", value: total("false_alarms"), tests: falseTests, added: true},
 		{title: packetsTitle, value: level("packets_out"), tests: []string{"packets_out"}, always: true},
-		{title: "dead host\nunreachable after", value: median("host_unreachable"), seconds: true, unless: []string{hostTitle}},
+		{title: disseminationTitle, value: median("dissemination"), remark: reachedAll, seconds: true, always: true,
+			tests: []string{"dissemination_p50"}},
+		{title: "dead host\nunreachable after", value: median("host_unreachable"), seconds: true,
+			tests: []string{"host_unreachable_p50"}, unless: []string{hostTitle}},
 		{title: missedTitle, value: total("undetected"), tests: missedTests, unless: crashes},
 		{title: missedTitle, value: total("undetected"), tests: missedTests, unless: crashes, added: true},
 		{title: "runs that end\nin wrong views", value: runsWith("runs_not_settled"), tests: []string{"runs_not_settled"},
@@ -104,14 +109,14 @@ func runsWith(name string) func(*result.Result) (oracle.Number, bool) {
 // timesOf falls back on the slowest crash in the table of faults if every observer was excused, as under heavy loss.
 func timesOf(r *result.Result, name string) oracle.TimeSummary {
 	t, _ := timeOf(&r.Summary, name)
-	word, isCrash := map[string]string{"host_detection": " power", "process_detection": " killed"}[name]
+	kind, isCrash := map[string]string{"host_detection": result.DeadHost, "process_detection": result.KilledProcess}[name]
 	if t.Values > 0 || !isCrash {
 		return t
 	}
 	t = oracle.TimeSummary{}
 	for _, f := range r.Faults {
 		for _, row := range f.Rows {
-			if after := row.Failed.After; row.Excused && strings.Contains(f.Fault, word) {
+			if after := row.Failed.After; row.Excused && f.Kind == kind {
 				t.Values += after.Count
 				t.P50.Value, t.Max = max(t.P50.Value, after.Median), max(t.Max, after.Max)
 			}

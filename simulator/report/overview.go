@@ -20,7 +20,9 @@ const (
 
 // overview has the measures that are worth showing about the arms of a comparison or the points of a sweep.
 type overview struct {
-	arms    []result.Arm
+	arms []result.Arm
+	// few says that there are too few seeds to rule out chance.
+	few     bool
 	columns []armColumn
 }
 
@@ -42,9 +44,8 @@ type reading struct {
 	remark string
 }
 
-// overviewOf also takes the points of a sweep, as a comparison without tests.
 func overviewOf(c *result.Comparison) *overview {
-	o := &overview{arms: c.Arms}
+	o := &overview{arms: c.Arms, few: seedsNeeded(c) > 0}
 	for _, m := range measures() {
 		column := armColumn{measure: m}
 		for i := range c.Arms {
@@ -72,6 +73,8 @@ func (m *measure) read(c *result.Comparison, arm int) reading {
 		return reading{text: "-"}
 	case m.title == healedTitle && value.Never():
 		got.text, got.remark = notByTheEnd, inRuns(r, "runs_not_settled")
+	case m.title == disseminationTitle:
+		got.text = briefSpan(value)
 	case m.seconds:
 		got.text = span(value)
 	case m.title == packetsTitle:
@@ -120,6 +123,8 @@ func (m *measure) change(a, b oracle.Number) float64 {
 		return 0
 	case larger.Never():
 		return 1
+	case m.title == disseminationTitle:
+		larger = max(larger, 0.5)
 	case m.seconds:
 		larger = max(larger, 2)
 	}
@@ -144,13 +149,18 @@ func (c *armColumn) spread() float64 {
 	return c.change(least.value, most.value)
 }
 
-func (c *armColumn) varies() bool {
-	return c.spread() >= notable || slices.ContainsFunc(c.readings, func(r reading) bool { return r.significant })
+func (c *armColumn) significant() bool {
+	return slices.ContainsFunc(c.readings, func(r reading) bool { return r.significant })
 }
+
+func (c *armColumn) varies() bool { return c.spread() >= notable || c.significant() }
+
+// qualifies reports whether a reading is a time that would mislead without its remark.
+func (c *armColumn) qualifies(r reading) bool { return c.seconds && r.remark != "" }
 
 // similar reports whether one value can stand for all arms, without hiding a missing value or a slow tail.
 func (c *armColumn) similar() bool {
-	differs := func(r reading) bool { return !r.measured || c.seconds && r.remark != "" }
+	differs := func(r reading) bool { return !r.measured || c.qualifies(r) }
 	return !c.varies() && !slices.ContainsFunc(c.readings, differs)
 }
 
@@ -187,20 +197,39 @@ func (o *overview) wants(c *armColumn) bool {
 }
 
 // main returns the measure that varies most, or nil. Among those that at least double, the most important one wins, so
-// that verdicts on running nodes precede the false positives, which fall to 0 under heavy loss.
+// that verdicts on running nodes precede the false positives, which fall to 0 under heavy loss. A change that may be
+// chance yields to one that is significant.
 func (o *overview) main() (main *armColumn) {
 	most := 0.0
 	for i := range o.columns {
 		c := &o.columns[i]
 		spread := min(c.spread(), 0.5)
-		if c.unless != nil { // a side effect leads only if nothing else varies
+		sideEffect := o.isSideEffect(c)
+		switch {
+		case sideEffect && !c.significant():
+			continue
+		case sideEffect: // it leads only if nothing else varies
 			spread = min(spread, notable)
+		case o.failsTest(c):
+			spread *= negligible
 		}
 		if c.varies() && spread > most {
 			main, most = c, spread
 		}
 	}
 	return main
+}
+
+// failsTest reports whether a measure shows no significant change, although it was tested with enough seeds.
+func (o *overview) failsTest(c *armColumn) bool { return c.tests != nil && !o.few && !c.significant() }
+
+// isSideEffect reports whether a measure is worth a headline only if its change is significant.
+func (o *overview) isSideEffect(c *armColumn) bool {
+	return c.unless != nil || (c.title == disseminationTitle && !o.sizesDiffer())
+}
+
+func (o *overview) sizesDiffer() bool {
+	return slices.ContainsFunc(o.arms, func(a result.Arm) bool { return a.Result.Scenario.Nodes != o.arms[0].Result.Scenario.Nodes })
 }
 
 // share is a reading as a share of the column's largest finite one.
@@ -237,6 +266,8 @@ func (o *overview) notes() (notes phrases) {
 	var added []string
 	for _, c := range o.columns {
 		notes.add(c.title == runningTitle && c.varies(), "Failing a node that is %s is no false positive.", cutOffText(o.arms...))
+		late := slices.ContainsFunc(o.arms, func(a result.Arm) bool { return seenLate(a.Result) })
+		notes.add(c.title == disseminationTitle && late, seenLateNote)
 		if c.added && added == nil {
 			for _, f := range o.arms[0].Extra.Faults {
 				if len(f.Steps) > 0 {

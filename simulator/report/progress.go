@@ -43,7 +43,7 @@ type tally struct {
 
 // NewProgress begins to tell about runs, each of which lasts until end in its
 // own time, virtual or real. width is how wide the terminal is at the moment; it
-// is nil when out is none.
+// is nil when out is none. An end of 0 is for runs of very different cost, from which no time left can be estimated.
 func NewProgress(out io.Writer, runs int, end time.Duration, width func() int) *Progress {
 	return &Progress{out: out, width: width, last: time.Now(), runs: runs, end: end, under: map[uint64]time.Duration{}}
 }
@@ -63,7 +63,7 @@ func (p *Progress) Passed(seed uint64, at time.Duration) {
 	if at > 0 && p.began.IsZero() {
 		p.began = time.Now()
 	}
-	p.under[seed] = min(max(at, p.under[seed]), p.end)
+	p.under[seed] = max(at, p.under[seed])
 	p.show()
 }
 
@@ -105,7 +105,7 @@ func (p *Progress) Close() error {
 func (p *Progress) passed() time.Duration {
 	sum := time.Duration(p.sum.done) * p.end
 	for _, at := range p.under {
-		sum += at
+		sum += min(at, p.end)
 	}
 	return sum
 }
@@ -134,6 +134,13 @@ func (p *Progress) figures() string {
 func (p *Progress) left(now time.Time) string {
 	if p.began.IsZero() || p.sum.done == p.runs {
 		return ""
+	}
+	if p.end == 0 {
+		var furthest time.Duration
+		for _, at := range p.under {
+			furthest = max(furthest, at)
+		}
+		return fmt.Sprintf("%s into a run: ", furthest.Round(time.Second))
 	}
 	passed, total, real := p.passed(), time.Duration(p.runs)*p.end, now.Sub(p.began)
 	text := fmt.Sprintf("%.0f %%", 100*float64(passed)/float64(total))

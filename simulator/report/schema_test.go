@@ -67,7 +67,7 @@ func (w *schemaWriter) of(t reflect.Type) object {
 func (w *schemaWriter) structure(t reflect.Type) object {
 	properties, required := object{}, []string{}
 	w.fields(t, properties, &required)
-	return object{"type": "object", "additionalProperties": false, "properties": properties, "required": required}
+	return object{"type": "object", "properties": properties, "required": required}
 }
 
 func (w *schemaWriter) fields(t reflect.Type, properties object, required *[]string) {
@@ -218,7 +218,6 @@ func TestSchemaRefusesWhatIsNoResult(t *testing.T) {
 	schema := compiled(t)
 	for name, change := range map[string]func(object){
 		"another version":   func(v object) { v["version"] = 2 },
-		"an unknown field":  func(v object) { v["colour"] = "red" },
 		"a missing field":   func(v object) { delete(v, "runs") },
 		"a text for a time": func(v object) { v["wall_s"] = "long" },
 		"half a seed":       func(v object) { v["runs"].([]any)[0].(object)["seed"] = 1.5 },

@@ -64,13 +64,29 @@ func (s *sheet) heading(text string) { s.line("\n", s.paint(styleTitle, text)) }
 // words writes text in lines of at most width cells, or of the terminal's, each
 // behind an indent.
 func (s *sheet) words(indent int, style *lipgloss.Style, text string) {
-	for part := range strings.Lines(ansi.Wordwrap(clean(text), max(s.width()-indent, 1), "")) {
-		part = strings.TrimSuffix(part, "\n")
+	for _, part := range wrap(clean(text), s.width()-indent) {
 		if style != nil {
 			part = s.paint(*style, part)
 		}
 		s.line(strings.Repeat(" ", indent), part)
 	}
+}
+
+// wrap breaks text only at spaces. ansi.Wordwrap also breaks at hyphens, which splits flags and can exceed the width.
+func wrap(text string, cells int) (lines []string) {
+	line := ""
+	for _, word := range strings.SplitAfter(text, " ") {
+		visible := strings.TrimSpace(word)
+		if line != "" && visible != "" && ansi.StringWidth(line+visible) > cells {
+			lines = append(lines, strings.TrimRight(line, " "))
+			line = ""
+		}
+		line += word
+	}
+	if line != "" {
+		lines = append(lines, line)
+	}
+	return lines
 }
 
 // styleOf is how a terminal shows a kind of banner or cell.

@@ -41,6 +41,7 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	s.identity(r, opts.Details)
 	s.timeline(r)
 	s.faults(r, opts.Details)
+	s.words(0, nil, suspicionsText(r))
 	s.sessions(r.Runs)
 	if len(r.Checks) > 0 {
 		s.line()
@@ -74,7 +75,7 @@ func (s *sheet) next(r *result.Result, opts Options) {
 		seed = r.Timeline.Seed
 	}
 	i := slices.IndexFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Examples) > 0 && run.Seed == seed })
-	switch {
+	switch told := toldRun(r); {
 	case i >= 0:
 		run := &r.Runs[i]
 		s.line()
@@ -88,6 +89,8 @@ func (s *sheet) next(r *result.Result, opts Options) {
 		}
 	case failed && r.Command != "":
 		s.line("\nNext: ", clean(repeatCommand(r, seed)), " --details")
+	case opts.Explain != nil && told != nil:
+		s.line("Next: ", clean(opts.Explain(told.Seed, told.Suspicion.Subject)))
 	case !opts.Details:
 		s.more(opts)
 	}
@@ -219,8 +222,10 @@ func clockText(r *result.Result) string {
 func pauseText(r *result.Result) string {
 	paused := slices.ContainsFunc(r.Scenario.Bands, func(b oracle.Band) bool { return b.Kind == string(scenario.PauseFault) })
 	var notes []string
-	frozen := slices.ContainsFunc(r.Faults, func(f result.Fault) bool { return strings.Contains(f.Fault, "frozen") })
-	if strings.Contains(r.Scenario.Words, "paused process") && !frozen {
+	has := func(kind string) bool {
+		return slices.ContainsFunc(r.Faults, func(f result.Fault) bool { return f.Kind == kind })
+	}
+	if has(result.PausedProcess) && !has(result.FrozenHost) {
 		notes = append(notes, "this tests a paused process, not a frozen host: for a frozen host or VM, add machine: true to the pause")
 	}
 	if r.Engine != virtualEngine && paused {

@@ -31,7 +31,7 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 	s.identityOf(first, about...)
 	s.overview(overviewOf(c), nil)
 	s.armTimelines(c.Arms)
-	s.arms(c.Arms, opts)
+	s.arms(c.Arms, missedExpectations(c.Arms), opts)
 	if opts.Details || len(c.FinalViews) > 0 {
 		var p page
 		p.differences(c)
@@ -46,11 +46,8 @@ const barWidth = 12
 // overview writes a row for each arm, with a bar in one column unless that is nil. Columns that do not fit become text
 // below the table, first those that do not vary.
 func (s *sheet) overview(o *overview, bar *armColumn) {
-	var columns []*armColumn
+	columns := o.all()
 	var moved []armColumn
-	for i := range o.columns {
-		columns = append(columns, &o.columns[i])
-	}
 	fits := func() bool {
 		_, _, total := o.table(columns, bar).layOut()
 		return total <= s.tableWidth() || len(columns) == 1
@@ -79,13 +76,20 @@ func (s *sheet) overview(o *overview, bar *armColumn) {
 	}
 }
 
+func (o *overview) all() (columns []*armColumn) {
+	for i := range o.columns {
+		columns = append(columns, &o.columns[i])
+	}
+	return columns
+}
+
 func (o *overview) table(columns []*armColumn, bar *armColumn) *grid {
 	t := &grid{Head: []string{""}}
 	for _, c := range columns {
 		t.Head = append(t.Head, "<"+strings.ToUpper(c.title))
 	}
 	for i, arm := range o.arms {
-		row := []gridCell{{Text: arm.Label}}
+		row := []gridCell{{Text: withDetector(arm.Label, o.arms, i)}}
 		for _, c := range columns {
 			field := gridCell{Text: c.readings[i].cell(), Kind: c.readings[i].kind}
 			if c == bar {
@@ -145,8 +149,8 @@ func armSeconds(arms []result.Arm) string {
 }
 
 // arms shows the expectations and the next command, and with details each arm's faults.
-func (s *sheet) arms(arms []result.Arm, opts Options) {
-	for _, c := range missedExpectations(arms) {
+func (s *sheet) arms(arms []result.Arm, expectations []check, opts Options) {
+	for _, c := range expectations {
 		if c.Holds {
 			s.words(0, nil, "✓ "+c.Expected+" "+c.Text)
 		} else {
@@ -219,11 +223,25 @@ func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 		s.line("The sweep has no points.")
 		return s.flush(w)
 	}
-	r, o := sw.Points[0].Result, overviewOf(&result.Comparison{Arms: sw.Points})
+	c := asComparison(sw)
+	r, o := sw.Points[0].Result, overviewOf(c)
 	s.headline(sweepBanner(sw, o))
+	s.words(0, &styleWarn, chanceNote(c))
 	s.identityOf(r, briefly(sw.Points), pauseText(r))
-	s.overview(o, o.main())
-	s.arms(sw.Points, opts)
+	twoWay := len(sw.Parameters) == 2 && len(planeOf(sw).curves) > 1
+	expectations := missedExpectations(sw.Points)
+	switch {
+	case !twoWay:
+		s.overview(o, o.main())
+	case opts.Details:
+		s.line()
+		s.table(o.table(o.all(), nil))
+		s.words(0, &styleDim, strings.Join(o.notes(), " "))
+	default:
+		s.grid(planeOf(sw), o)
+		expectations = gridExpectations(sw.Points)
+	}
+	s.arms(sw.Points, expectations, opts)
 	return s.flush(w)
 }
 
@@ -255,6 +273,11 @@ func TerminalLoadCurve(w io.Writer, c *result.LoadCurve, opts Options) error {
 	p.faultLoad(c.Faults)
 	s.sections(&p)
 	return s.flush(w)
+}
+
+// LoadRow gives one size of a load curve as a line that needs no header.
+func LoadRow(p result.LoadPoint) string {
+	return fmt.Sprintf("%4d nodes: %s packets/s per node; all-to-all heartbeats need %s", p.Nodes, figure(p.MessagesPerNode), figure(p.AllToAll))
 }
 
 func (s *sheet) idleDetails(c *result.LoadCurve) {

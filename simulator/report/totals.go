@@ -33,9 +33,9 @@ func justified(r *result.Result) int {
 	return c.Total
 }
 
-// cutOffText says what can have justified a verdict on a running node. Every loss is described as a percentage.
+// cutOffText says what can have justified a verdict on a running node.
 func cutOffText(arms ...result.Arm) string {
-	if slices.ContainsFunc(arms, func(a result.Arm) bool { return strings.Contains(a.Result.Scenario.Words, "%") }) {
+	if slices.ContainsFunc(arms, func(a result.Arm) bool { return a.Result.Scenario.Lossy }) {
 		return "cut off or behind at least 50% loss"
 	}
 	return "cut off"

@@ -12,6 +12,8 @@ type Fault struct {
 	At oracle.Number `json:"at_s"`
 	// Fault names the fault.
 	Fault string `json:"fault"`
+	// Kind is dead-host, killed-process, frozen-host or paused-process. Other faults have none.
+	Kind string `json:"kind,omitempty"`
 	// Occurrences counts how often it began, in all runs. Each cut of a flapping fault counts, and each node that
 	// stops, unless there was no view to change.
 	Occurrences int `json:"occurrences,omitempty"`
@@ -32,6 +34,14 @@ type Fault struct {
 	// Running counts the verdicts on running nodes, justified or not.
 	Running int `json:"running"`
 }
+
+// The values of Fault.Kind.
+const (
+	DeadHost      = "dead-host"
+	KilledProcess = "killed-process"
+	FrozenHost    = "frozen-host"
+	PausedProcess = "paused-process"
+)
 
 // Row sums up the views that one group of nodes has of another.
 type Row struct {

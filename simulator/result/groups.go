@@ -54,6 +54,9 @@ type Sweep struct {
 // Write writes the sweep as indented JSON.
 func (s *Sweep) Write(w io.Writer) error { return write(w, s) }
 
+// ArmKey is the key of a parameter whose values are the arms of a comparison.
+const ArmKey = "arm"
+
 // Parameter is one key and the values it took.
 type Parameter struct {
 	Key    string   `json:"key"`

@@ -3,9 +3,7 @@
 package result
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -72,6 +70,17 @@ type Scenario struct {
 	End   oracle.Number `json:"end_s"`
 	// Bands are the faults of the first seed over time, for the heatmap.
 	Bands []oracle.Band `json:"bands"`
+	// Zones are sorted by name.
+	Zones []Zone `json:"zones,omitempty"`
+	// Lossy is true if the network, a zone or a step loses a share of the packets.
+	Lossy bool `json:"lossy,omitempty"`
+}
+
+// Zone is a named group of nodes.
+type Zone struct {
+	Name string `json:"name"`
+	// Nodes are in the syntax of a scenario file, such as n1..n4.
+	Nodes string `json:"nodes"`
 }
 
 // Machine is what the figures were measured on.
@@ -125,8 +134,7 @@ func write(w io.Writer, v any) error {
 	return nil
 }
 
-// Read reads a result back. It refuses other versions and fields that it does
-// not know.
+// Read reads a result back. It refuses other versions. It ignores unknown fields, which later releases may add.
 func Read(in io.Reader) (*Result, error) {
 	data, err := io.ReadAll(usertext.NewReader(in))
 	if err != nil {
@@ -141,14 +149,9 @@ func Read(in io.Reader) (*Result, error) {
 	if head.Version != Version {
 		return nil, fmt.Errorf("the result has format version %d, but this release reads version %d", head.Version, Version)
 	}
-	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.DisallowUnknownFields()
 	var r Result
-	if err := dec.Decode(&r); err != nil {
+	if err := json.Unmarshal(data, &r); err != nil {
 		return nil, fmt.Errorf("read the result: %w", err)
-	}
-	if dec.More() {
-		return nil, errors.New("read the result: unexpected data after it")
 	}
 	return &r, nil
 }

@@ -34,14 +34,7 @@ func Summary(w io.Writer, r io.Reader, node string) (Line, error) {
 	say := func(indent, format string, args ...any) {
 		b.WriteString(indent + oneLine(fmt.Sprintf(format, args...)) + "\n")
 	}
-	say("", "%s declared %s failed at %s.", verdict.Observer, verdict.Subject, clock(verdict.T))
-	if verdict.FalsePositive {
-		say("", "This is a false positive: %s was running, and the network had a path to it.", verdict.Subject)
-	}
-	say("", "Reason: %s.", cmp.Or(verdict.Text, "none was recorded"))
-	if verdict.Timeout != "" {
-		say("", "The setting %s says how long such a verdict waits.", verdict.Timeout)
-	}
+	b.WriteString(verdictText(verdict))
 
 	faults, evidence := leadingTo(verdict, lines)
 	if len(faults) > 0 {
@@ -63,6 +56,20 @@ func Summary(w io.Writer, r io.Reader, node string) (Line, error) {
 	b.WriteString("  " + strings.Join(steps, "  "))
 	_, err := io.WriteString(w, b.String())
 	return verdict, err
+}
+
+// verdictText says who reached a verdict, and why.
+func verdictText(verdict Line) (text string) {
+	say := func(format string, args ...any) { text += oneLine(fmt.Sprintf(format, args...)) + "\n" }
+	say("%s declared %s failed at %s.", verdict.Observer, verdict.Subject, clock(verdict.T))
+	if verdict.FalsePositive {
+		say("This is a false positive: %s was running, and the network had a path to it.", verdict.Subject)
+	}
+	say("Reason: %s.", cmp.Or(verdict.Text, "none was recorded"))
+	if verdict.Timeout != "" {
+		say("The setting %s says how long such a verdict waits.", verdict.Timeout)
+	}
+	return text
 }
 
 // oneLine keeps recorded text from looking like another line.

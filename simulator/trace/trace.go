@@ -1,4 +1,4 @@
-// Package trace records the events of a run as JSON lines, and explains verdicts and node timelines from them.
+// Package trace records the events of a run as JSON lines, and explains suspicions, verdicts and nodes from them.
 package trace
 
 import (
@@ -38,8 +38,12 @@ type Line struct {
 	// Text says in words what an action of the timeline does, or why; of failed,
 	// who accused it and which witnesses confirmed it.
 	Text string `json:"text,omitempty"`
-	// Nodes are those that an action concerns; none means all.
+	// Nodes are those that an action concerns; none means all. The line begin lists the whole cluster.
 	Nodes []string `json:"nodes,omitempty"`
+	// Action is kill, power-off, leave, start, pause, freeze or resume; unwell or well for a service; and on or off for
+	// any other fault. Fault is the short name of its step.
+	Action string `json:"action,omitempty"`
+	Fault  string `json:"fault,omitempty"`
 	// FalsePositive marks a verdict about a node that was running and reachable.
 	FalsePositive bool `json:"false_positive,omitempty"`
 	// Condition is the observer's own, from this line on: connected, degraded, minority or isolated.

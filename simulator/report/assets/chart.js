@@ -1,5 +1,5 @@
 "use strict";
-// Line charts as SVG: steps for distributions, lines for load.
+// Line charts as SVG: steps for distributions, lines for load and sweeps, lanes for the views of a suspect.
 const charts = (() => {
   const margin = { left: 58, right: 16, top: 18, bottom: 42 }, tall = 290;
   const dashes = ["", "7 3", "2 3", "9 3 2 3", "4 2", "12 4", "1 2", "6 2 1 2"];
@@ -14,11 +14,21 @@ const charts = (() => {
       const log = logScale(low, high, from, to);
       return axis.ticks ? { ...log, ticks: axis.ticks.map((t) => [t, number(t)]) } : log;
     }
+    if (axis.fit) return fitScale(axis, low, high, from, to);
     low = Math.min(0, low);
     if (high <= low) high = low + 1;
     const list = ticks(low, high, Math.max(2, Math.abs(to - from) / (from > to ? 45 : 75)));
     if (!axis.percent) high = Math.max(high * 1.03, list[list.length - 1]);
     return { place: (v) => from + (to - from) * (v - low) / (high - low), ticks: list.map((t) => [t, axis.percent ? number(t * 100) + " %" : number(t)]) };
+  }
+
+  function fitScale(axis, low, high, from, to) {
+    const span = high - low || 1, a = low - span * .03, b = high + span * .08;
+    const place = (v) => from + (to - from) * (v - a) / (b - a);
+    if (!axis.names) return { place, ticks: ticks(Math.max(0, a), b, (to - from) / 75).map((t) => [t, String(t)]) };
+    const list = [];
+    for (const { x, text } of axis.names) if (list.every(([other]) => Math.abs(place(other) - place(x)) > 7 * text.length + 8)) list.push([x, text]);
+    return { place, ticks: list };
   }
 
   function logScale(low, high, from, to) {
@@ -50,17 +60,22 @@ const charts = (() => {
     (x, y) => svg("path", { d: `M${x} ${y - 4.4}l4.2 7.4h-8.4z` }),
     (x, y) => svg("path", { d: `M${x} ${y - 4.6}l4.6 4.6l-4.6 4.6l-4.6 -4.6z` }),
   ];
-  const style = (line, i) => ({ tone: `var(--s${i % 8})`, dash: line.reference ? dashes[2 + i % 2] : line.step ? dashes[i % dashes.length] : "" });
+  const states = new Map([["alive", "var(--sunk)"], ["suspect", "#e6ab02"], ["unreachable", "var(--band-partition)"], ["failed", "var(--bad)"],
+    ["alive again", "var(--s2)"], ["left", "var(--s0)"], ["stopped", "var(--s6)"]]);
+  const style = (line, i) => ({ tone: line.step && states.get(line.name) || `var(--s${i % 8})`, dash: line.reference ? dashes[2 + i % 2] : line.step ? dashes[i % dashes.length] : "" });
 
   function draw(figure, spec, logX, logY) {
     const width = Math.max(280, figure.clientWidth || 600);
     const xAxis = { ...spec.x, log: logX }, yAxis = { ...spec.y, log: logY };
     const xs = spec.lines.flatMap((l) => l.points.map((p) => p[0])), ys = spec.lines.flatMap((l) => l.points.flatMap((p) => p.slice(1)));
+    if (spec.x.fit) xs.push(...(spec.x.names || spec.marks || []).map((m) => m.x), ...changes(spec).filter((c) => c.state !== "stopped").map((c) => c.at_s));
     const x = scale(xAxis, xs, margin.left, width - margin.right), y = scale(yAxis, ys, tall - margin.bottom, margin.top);
     const root = svg("svg", { viewBox: `0 0 ${width} ${tall}`, height: tall, role: "img", tabindex: "0", "aria-label": spec.title + ". The figures are in the tables of this page. Arrow keys move along the lines." });
-    drawFrame(root, spec, x, y, width);
+    drawFrame(root, spec, x, spec.lanes ? { ticks: [] } : y, width);
+    if (spec.lanes) drawLanes(root, spec.lanes, x, width);
     spec.lines.forEach((line, i) => drawLine(root, line, style(line, i), shapes[i % shapes.length], x, y, width));
-    (spec.marks || []).forEach((m, i) => {
+    if (spec.x.fit) drawMoments(root, spec.marks || [], x, width);
+    else (spec.marks || []).forEach((m, i) => {
       const px = x.place(m.x);
       if (!isFinite(px)) return;
       const right = px > width - 110;
@@ -69,6 +84,33 @@ const charts = (() => {
     });
     pointer(root, spec, x, y, width);
     return root;
+  }
+
+  const changes = (spec) => (spec.lanes || []).flatMap((lane) => lane.changes || []);
+
+  function drawLanes(root, lanes, x, width) {
+    const pitch = (tall - margin.top - margin.bottom) / lanes.length, height = Math.min(26, pitch - 2), end = width - margin.right;
+    lanes.forEach((lane, i) => {
+      const middle = margin.top + pitch * (i + .5), list = [{ state: "alive" }, ...(lane.changes || [])];
+      const edge = (k) => !k ? margin.left : k < list.length ? Math.min(end, x.place(list[k].at_s)) : end;
+      const group = svg("g", { "data-lane": lane.observer }, svg("text", { x: margin.left - 8, y: middle + 4, "text-anchor": "end" }, lane.observer.slice(0, 7)));
+      list.forEach((c, k) => group.append(svg("rect", { x: edge(k), y: middle - height / 2, width: edge(k + 1) - edge(k), height, fill: states.get(c.state) || "none" },
+        svg("title", {}, lane.observer + ": " + c.state + (k ? " from " + clock(c.at_s) : "")))));
+      root.append(group);
+    });
+  }
+
+  // drawMoments names marks above the chart. A name moves aside where it would cover another, or leave the chart.
+  function drawMoments(root, marks, x, width) {
+    const room = (m) => 7 * m.text.length + 8;
+    let free = 0, needed = marks.reduce((sum, m) => sum + room(m), 0);
+    for (const m of marks) {
+      const px = x.place(m.x), left = Math.min(Math.max(free, px - room(m) / 2), width - needed), middle = left + room(m) / 2;
+      root.append(svg("path", { d: `M${middle} 12L${px} ${margin.top}V${tall - margin.bottom}`, fill: "none", class: "markline" }));
+      root.append(svg("text", { x: middle, y: 8, class: "marktext", "text-anchor": "middle" }, m.text));
+      free = left + room(m);
+      needed -= room(m);
+    }
   }
 
   function drawFrame(root, spec, x, y, width) {
@@ -128,7 +170,8 @@ const charts = (() => {
       line.setAttribute("x1", place);
       line.setAttribute("x2", place);
       line.setAttribute("visibility", "visible");
-      const head = number(at) + " " + spec.x.label;
+      const named = spec.x.names?.find((m) => m.x === at);
+      const head = named ? spec.x.label + " " + named.text : number(at) + " " + spec.x.label;
       const rest = spec.lines.map((l) => [l, value(l, at)]).filter(([, p]) => p).map(([l, p]) => l.name + ": " + (spec.y.percent ? percent(p[1]) : number(p[1])) + (p.length > 2 ? " [" + number(p[2]) + ", " + (p[3] === null ? "?" : number(p[3])) + "]" : ""));
       const r = root.getBoundingClientRect();
       tip.show([head, ...rest].join("\n"), px ?? r.left + place * r.width / width, py ?? r.top + r.height / 2);
@@ -150,7 +193,14 @@ const charts = (() => {
     });
   }
 
+  function stateKey(spec) {
+    const used = new Set(["alive", ...changes(spec).map((c) => c.state)]);
+    return html("ul", { class: "key" }, ...[...states].filter(([state]) => used.has(state)).map(([state, fill]) =>
+      html("li", {}, svg("svg", { height: 10, style: "width: 18px", "aria-hidden": "true" }, svg("rect", { width: 18, height: 10, fill })), state)));
+  }
+
   function key(spec) {
+    if (spec.lanes) return stateKey(spec);
     return html("ul", { class: "key" }, ...spec.lines.map((line, i) => {
       const { tone, dash } = style(line, i), sign = svg("svg", { width: 30, height: 10, "aria-hidden": "true" });
       sign.append(svg("line", { x1: 0, x2: 30, y1: 5, y2: 5, stroke: tone, "stroke-width": 2.2, "stroke-dasharray": dash }));

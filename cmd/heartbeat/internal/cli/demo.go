@@ -16,8 +16,8 @@ func (a *app) demoCmd() *cli.Command {
 		Name:  "demo",
 		Usage: "run five local agents through a crash, a restart and a leave",
 		Description: "The agents are real processes on free ports of 127.0.0.1. They are stopped and their\n" +
-			"files are removed when the demo exits. The last step simulates a partial partition in\n" +
-			"virtual time, without and with indirect probes.",
+			"files are removed when the demo exits. The last steps simulate a partial partition in\n" +
+			"virtual time, without and with indirect probes, and the load of 10 to 100 nodes.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "keep", Usage: "only start the agents and keep them running until Ctrl-C"},
 		},

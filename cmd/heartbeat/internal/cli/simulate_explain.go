@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,12 +26,14 @@ import (
 
 func (a *app) simulateExplainCmd() *cli.Command {
 	return &cli.Command{
-		Name: "explain", Usage: "explain a wrong verdict, or show one node's timeline", ArgsUsage: "DIR|TRACE",
+		Name: "explain", Usage: "tell how a suspicion spread, and why it ended in a refutation or a verdict", ArgsUsage: "DIR|TRACE",
 		Description: "DIR is the directory that run, compare or sweep wrote to with --out. TRACE is one trace\n" +
-			"file in it. Without flags, it explains the first false positive or brief-outage verdict.\n" +
+			"file in it. Without flags, it explains the first false positive or brief-outage verdict,\n" +
+			"or else the first verdict, or else the suspicion that spread furthest.\n" +
 			"A seed that has no trace is run again.",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "node", Usage: "explain this `NODE`, such as n7, and show its whole timeline"},
+			&cli.StringFlag{Name: "node", Usage: "explain a suspicion of this `NODE`, such as n7"},
+			&cli.BoolFlag{Name: "details", Usage: "add the evidence and the node's whole timeline"},
 			&cli.Uint64Flag{Name: "seed", Usage: "use the run with this `SEED`", DefaultText: "the first with a wrong verdict"},
 			&cli.StringFlag{Name: "arm", Usage: "use the arm or sweep point with this `LABEL`", DefaultText: "the first with a wrong verdict"},
 		},
@@ -63,8 +66,13 @@ func (a *app) simulateExplain(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if node = cmp.Or(node, wronglyFailed(run, "")); node == "" {
-		return a.print("There is no false positive or brief-outage verdict to explain. Use --node to see a node's timeline.\n")
+	node = cmp.Or(node, wronglyFailed(run, ""))
+	path = filepath.Join(path, simulator.TraceName(run.Seed))
+	_, err = os.Stat(path)
+	traced := err == nil && arm.Label == ""
+	needsTrace := node != "" || c.Bool("details")
+	if !traced && !needsTrace && run.Suspicion == nil {
+		return a.print("The report has no suspicion or wrong verdict to explain. " + timelineHint)
 	}
 	title := fmt.Sprintf("Seed %d", run.Seed)
 	if arm.Label != "" {
@@ -73,8 +81,11 @@ func (a *app) simulateExplain(c *cli.Context) error {
 	if _, err := fmt.Fprintln(plaintext.Writer{Out: a.stdout}, title+":"); err != nil {
 		return err
 	}
-	path = filepath.Join(path, simulator.TraceName(run.Seed))
-	if _, err := os.Stat(path); err != nil || arm.Label != "" {
+	if !traced && !needsTrace {
+		_, err := fmt.Fprint(plaintext.Writer{Out: a.stdout}, run.Suspicion, "\n", detailsHint)
+		return err
+	}
+	if !traced {
 		dir, err := os.MkdirTemp("", "heartbeat-explain-")
 		if err != nil {
 			return cannotRun(err)
@@ -85,7 +96,7 @@ func (a *app) simulateExplain(c *cli.Context) error {
 			return err
 		}
 		path, node = filepath.Join(dir, simulator.TraceName(run.Seed)), cmp.Or(c.String("node"), wronglyFailed(again, ""))
-		if node == "" {
+		if node == "" && wronglyFailed(run, "") != "" {
 			return &failure{code: exitFailed, err: fmt.Errorf("the wrong verdict of seed %d did not recur in %d replays: "+
 				"run the scenario with --trace and --out, and explain that directory", run.Seed, maxReplays)}
 		}
@@ -93,28 +104,52 @@ func (a *app) simulateExplain(c *cli.Context) error {
 	return a.explainFile(c, path, node)
 }
 
-// explainFile summarizes a verdict about the node, and with --node adds the node's timeline.
+const (
+	timelineHint = "Use --node with --details to see a node's timeline.\n"
+	detailsHint  = "Add --details for every record, or --node for another member.\n"
+)
+
+// explainFile tells a suspicion of the node, or of any if node is empty. --details adds the records behind it.
 func (a *app) explainFile(c *cli.Context, path, node string) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return usagef("cannot read the trace: %w", err)
 	}
 	out := plaintext.Writer{Out: a.stdout}
-	verdict, err := trace.Summary(out, bytes.NewReader(data), node)
+	subject, untold := trace.Tell(out, bytes.NewReader(data), node)
+	if untold != nil && !errors.Is(untold, trace.ErrNoSuspicion) {
+		return fmt.Errorf("%s: %w", path, untold)
+	}
+	node = cmp.Or(node, subject)
 	switch {
-	case err != nil && !errors.Is(err, trace.ErrNoVerdict):
-		return fmt.Errorf("%s: %w", path, err)
-	case !c.IsSet("node") && err != nil:
-		return a.print("This run has no false positive to explain. Use --node to see a node's timeline.\n")
-	case !c.IsSet("node"):
-		_, err = fmt.Fprintf(out, "\nAdd --node %s for its whole timeline.\n", verdict.Subject)
-		return err
-	case err == nil:
-		if err := a.print("\nTimeline:\n"); err != nil {
+	case node != "" && c.Bool("details"):
+		return explainRecords(out, path, data, node)
+	case untold == nil:
+		return a.print("\n" + detailsHint)
+	case node != "": // an unknown node is an error
+		if err := explainRecords(io.Discard, path, data, node); err != nil {
 			return err
 		}
 	}
-	err = trace.Story(out, bytes.NewReader(data), node)
+	_, err = fmt.Fprintf(out, "Nothing to explain: %v.\n%s", untold, timelineHint)
+	return err
+}
+
+// explainRecords writes the evidence for a verdict about the node, if there is one, and the node's timeline.
+func explainRecords(out io.Writer, path string, data []byte, node string) error {
+	var summary strings.Builder
+	if _, err := trace.Summary(&summary, bytes.NewReader(data), node); err != nil && !errors.Is(err, trace.ErrNoVerdict) {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	// The story has begun with the summary's first paragraph.
+	_, evidence, found := strings.Cut(summary.String(), "\n\n")
+	if found {
+		evidence = "\n" + evidence
+	}
+	if _, err := io.WriteString(out, evidence+"\nTimeline:\n"); err != nil {
+		return err
+	}
+	err := trace.Story(out, bytes.NewReader(data), node)
 	if errors.Is(err, trace.ErrNothing) {
 		return &failure{code: exitNoMember, err: fmt.Errorf("%s: %w", path, err)}
 	}
@@ -150,7 +185,7 @@ func savedArms(dir string) ([]results.Arm, error) {
 	return slices.DeleteFunc(append(group.Arms, group.Points...), func(a results.Arm) bool { return a.Result == nil }), nil
 }
 
-// selectRun returns the first run that fits the flags and has a wrong verdict, or else the first that fits.
+// selectRun returns the first run that fits the flags and has a wrong verdict, or else a suspicion, or else the first.
 func selectRun(c *cli.Context, arms []results.Arm) (first results.Arm, firstRun *oracle.RunResult, err error) {
 	var labels []string
 	for _, arm := range arms {
@@ -162,7 +197,7 @@ func selectRun(c *cli.Context, arms []results.Arm) (first results.Arm, firstRun 
 			case c.IsSet("seed") && run.Seed != c.Uint64("seed"):
 			case wronglyFailed(run, c.String("node")) != "":
 				return arm, run, nil
-			case firstRun == nil:
+			case firstRun == nil, firstRun.Suspicion == nil && run.Suspicion != nil:
 				first, firstRun = arm, run
 			}
 		}

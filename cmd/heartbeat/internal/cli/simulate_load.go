@@ -13,6 +13,7 @@ import (
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/report"
+	results "heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
 )
 
@@ -27,7 +28,7 @@ func (a *app) simulateLoadCmd() *cli.Command {
 			"the theoretical minimum for any failure detector (Gupta et al., 2001), at the same\n" +
 			"detection time, packet loss and false-positive probability. During faults, it shows\n" +
 			"mean traffic, the busiest second and open sockets beside memberlist's. Clusters of\n" +
-			"hundreds of nodes take minutes.",
+			"hundreds of nodes take minutes; --nodes 10,30,100 --faults none takes seconds.",
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "nodes", Value: "10,30,100,300,1000", Usage: "cluster `SIZES` to measure"},
 			&cli.StringFlag{
@@ -69,14 +70,23 @@ func (a *app) simulateLoad(c *cli.Context) error {
 		return usagef("invalid --duration %s: it must be positive", c.Duration("duration"))
 	}
 	points := len(sizes) + 2*len(faults)*len(faultSizes) // each fault also runs with memberlist
-	s, err := a.newSimulation(c, seeds, points*seeds.Len(), c.Duration("duration"))
+	s, err := a.newSimulation(c, seeds, points*seeds.Len(), 0)
 	if err != nil {
 		return err
 	}
 	s.opts.Seeds = seeds
+	var measured func(results.LoadPoint)
+	if cost := loadCost(sizes, c.Duration("duration"), len(faults), faultSizes) * float64(seeds.Len()); cost > slowLoad {
+		s.note(fmt.Sprintf("This takes roughly %s of CPU time; idle sizes are printed as they finish.", roughly(cost)))
+		s.note("The quick form: heartbeat simulate load --nodes 10,30,100 --faults none")
+		measured = func(p results.LoadPoint) {
+			_ = s.show.Close()                    // the row takes the place of the progress line
+			_ = a.print(report.LoadRow(p) + "\n") // the report will fail as well
+		}
+	}
 	curve, err := simulator.LoadCurve(c.Context, sizes, simulator.LoadOptions{
 		Options: s.opts, Duration: c.Duration("duration"), Set: c.StringSlice("set"),
-		Faults: faults, FaultNodes: faultSizes,
+		Faults: faults, FaultNodes: faultSizes, Measured: measured,
 		Accuracy: oracle.Accuracy{Within: c.Duration("within"), Mistake: c.Float64("mistake"), Loss: float64(loss)},
 	})
 	if err = s.finish(err); curve == nil {
@@ -87,6 +97,29 @@ func (a *app) simulateLoad(c *cli.Context) error {
 		name:     "load.json", json: curve.Write,
 		html: func(w io.Writer) error { return report.HTMLLoadCurve(w, curve) },
 	})
+}
+
+// slowLoad is the number of CPU seconds from which a measurement announces its length, and prints rows early.
+const slowLoad = 10
+
+// loadCost estimates the CPU seconds of one seed. Its factors are fitted to the default sizes on a server's core.
+func loadCost(sizes []int, idle time.Duration, faults int, faultSizes []int) (seconds float64) {
+	for _, size := range sizes {
+		n := float64(size)
+		seconds += idle.Minutes() * (n/120 + n*n/40000)
+	}
+	for _, size := range faultSizes {
+		n := float64(size)
+		seconds += float64(faults) * (n/30 + n*n/1000)
+	}
+	return seconds
+}
+
+func roughly(seconds float64) string {
+	if seconds < 55 {
+		return plural(10*int(seconds/10+0.5), "second")
+	}
+	return plural(int(seconds/60+0.5), "minute")
 }
 
 // selectLoadFaults returns the faults and the sizes at which to measure them.

@@ -7,16 +7,21 @@ import (
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/report"
+	results "heartbeat/simulator/result"
 )
 
 func (a *app) simulateSweepCmd() *cli.Command {
 	return &cli.Command{
 		Name: "sweep", Usage: "run a scenario for every combination of one or two parameters", ArgsUsage: scenarioArg,
-		Description: "The table has a row for each combination, and a bar for the measure that varies most.\n" +
+		Description: "One parameter gives a row for each value, and two give a grid. Each point is tested for\n" +
+			"chance against the first, as in compare. The arms of compare can be the second\n" +
+			"parameter: --arm memberlist runs upstream memberlist beside the unmodified scenario,\n" +
+			"whereas detector=memberlist is a heartbeat node that leaves detection to memberlist.\n" +
 			"Expectations do not affect the exit code, which is 0 if all runs finished.",
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "vary",
 				Usage: "`KEY=VALUES` to vary, as a list (loss=0,1%,5%) or a range (nodes=10..50/10); the key for is a fault's duration; use once or twice"},
+			&cli.StringSliceFlag{Name: "arm", Usage: "run each value with this `ARM` of compare, such as memberlist or heartbeat (repeatable)"},
 			seedsFlag(), agentConfigFlag(), overrideFlag(),
 		}, runFlags("sweep.json and report.html")...),
 		Action: a.simulateSweep,
@@ -30,6 +35,15 @@ func (a *app) simulateSweep(c *cli.Context) error {
 	params, err := simulator.ParseParameters(c.StringSlice("vary"))
 	if err != nil {
 		return usagef("--vary: %w", err)
+	}
+	if arms := c.StringSlice("arm"); len(arms) > 0 {
+		if len(params) > 1 {
+			return usagef("--arm counts as one of a sweep's two parameters: use it with a single --vary")
+		}
+		if len(arms) == 1 {
+			arms = []string{simulator.AsItIs().Label + ":", arms[0]}
+		}
+		params = append(params, results.Parameter{Key: results.ArmKey, Values: arms})
 	}
 	points := 1
 	for _, p := range params {

@@ -1,5 +1,5 @@
 // Package demo runs a small cluster of real agent processes on this host. It kills one, restarts it and makes another
-// leave. A simulated partition follows.
+// leave. A simulated partition and the load by cluster size follow.
 package demo
 
 import (
@@ -27,7 +27,7 @@ type Options struct {
 	Out io.Writer
 	// Table prints members as the CLI does.
 	Table func(io.Writer, *httpapi.Members) error
-	// Simulator and Report say how the partition is simulated and drawn.
+	// Simulator and Report say how the simulations are run and drawn.
 	Simulator simulator.Options
 	Report    report.Options
 	// Keep leaves the cluster running until ctx ends, and prints commands to
@@ -53,7 +53,7 @@ func Run(ctx context.Context, opts Options) (err error) {
 	}
 	defer func() { err = errors.Join(err, c.close()) }()
 	d := &demo{Options: opts, cluster: c}
-	steps := []func(context.Context) error{d.start, d.crash, d.comeBack, d.leave, d.partition}
+	steps := []func(context.Context) error{d.start, d.crash, d.comeBack, d.leave, d.partition, d.load}
 	if opts.Keep {
 		steps = []func(context.Context) error{d.start, d.keep}
 	}
@@ -96,16 +96,11 @@ func (d *demo) start(ctx context.Context) error {
 	d.title(fmt.Sprintf("Start %d agents; the others join through n1 as their seed", clusterSize))
 	begin := time.Now()
 	for i := range clusterSize {
-		a, err := d.cluster.start(ctx, i)
-		if err != nil {
+		if _, err := d.cluster.start(ctx, i); err != nil {
 			return err
 		}
-		what := "is the seed"
-		if i > 0 {
-			what = "joins through " + d.cluster.seed
-		}
-		d.line(time.Since(begin), "%s (pid %d) %s", a.name, a.pid(), what)
 	}
+	d.line(time.Since(begin), "n2 to n%d join through n1 at %s", clusterSize, d.cluster.seed)
 	if err := d.cluster.waitAll(ctx, joinWait, "all members alive", func(m *httpapi.Members) bool {
 		return count(m, "alive") == clusterSize
 	}); err != nil {
@@ -125,22 +120,25 @@ func (d *demo) crash(ctx context.Context) error {
 	if err := victim.kill(); err != nil {
 		return err
 	}
-	waiting := len(observers)
-	for waiting > 0 {
+	seen := map[string]int{} // by the kind of event
+	for seen["failed"] < len(observers) {
 		ev, err := watch.next(ctx, detectWait)
 		if err != nil {
+			waiting := len(observers) - seen["failed"]
 			return fmt.Errorf("waiting for %s to be declared failed by %d more agents: %w", victim.name, waiting, err)
 		}
-		after := time.Since(begin)
-		switch ev.Kind {
-		case "suspected":
+		seen[ev.Kind]++
+		first, last := seen[ev.Kind] == 1, seen[ev.Kind] == len(observers)
+		switch after := time.Since(begin); {
+		case ev.Kind == "suspected" && first:
 			d.line(after, "%s suspects %s", ev.observer, victim.name)
-		case "failed":
+		case ev.Kind == "suspected" && last:
+			d.line(after, "dissemination: all %d know the suspicion", len(observers))
+		case ev.Kind == "failed" && first:
 			d.line(after, "%s declares %s failed%s", ev.observer, victim.name, saidBy(ev.By))
-			waiting--
 		}
 	}
-	d.say("the other agents detected the crash on their own")
+	d.line(time.Since(begin), "all %d have declared it failed, each on its own", len(observers))
 	return nil
 }
 

@@ -15,10 +15,11 @@ async function pollLinks() {
   if (!closed) setTimeout(pollLinks, 200);
 }
 // No event reports a change of a member's relay, so the list is read again while one is in use or a link is faulty.
+// A simulation has no status report to show the latter.
 const relay = x => (x.m.via ? 'via ' + short(x.m.via) : '');
 async function pollRelays() {
-  if (!document.hidden && (linkFault() || [...members.values()].some(relay))) await snapshot().catch(() => {});
-  if (!closed) setTimeout(pollRelays, Math.max(2000, members.size * 30));
+  if (!document.hidden && (simulated || linkFault() || [...members.values()].some(relay))) await snapshot().catch(() => {});
+  if (!closed) setTimeout(pollRelays, Math.max(simulated ? 500 : 2000, members.size * 30));
 }
 $('links-toggle').onclick = () => { linksWanted = !linksShown(); linksAsked = 0; linksReport = null; draw(); };
 

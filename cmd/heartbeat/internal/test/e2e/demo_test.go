@@ -41,6 +41,10 @@ func TestDemo(t *testing.T) {
 		t.Fatalf("status %d\n%s%s", status, out, errs)
 	}
 	wantIn(t, out, "all 5 see each other", "n4 (pid ", "gets SIGKILL", "declares n4 failed", "all 5 see each other again", "list n5 as left, not failed", "simulated in virtual time")
+	wantIn(t, out, "all 4 have declared it failed", " 10 nodes: 2.", " 30 nodes: 2.", "100 nodes: 2.", "all-to-all heartbeats need 29.7")
+	if lines := strings.Count(out, "\n"); lines > 60 {
+		t.Errorf("the demo takes %d lines:\n%s", lines, out)
+	}
 	var without, with int
 	_, counts, _ := strings.Cut(out, "false positives in 12 runs: ")
 	if _, err := fmt.Sscanf(counts, "%d without indirect probes, %d with them", &without, &with); err != nil || with >= without {

@@ -61,3 +61,23 @@ func TestPageShowsASimulation(t *testing.T) {
 	b.says("truth", over)
 	b.Quiet()
 }
+
+func TestPageOfASimulationShowsRelays(t *testing.T) {
+	testtier.System(t)
+	browsertest.Need(t, "the page of a simulation")
+	t.Parallel()
+	_, address := openedPage(t, "simulate", "run", "bridge", "--set", "for=60s", "--set", "duration=90s", "--watch", "--speed", "10")
+	b := openPage(t, address, address)
+	shows := func(id, text string, want int) {
+		eventually(t, func() error {
+			if got := browsertest.Eval[string](b.Page, "$('"+id+"').innerText"); strings.Count(got, text) != want {
+				return fmt.Errorf("want %q %d times in %q", text, want, got)
+			}
+			return nil
+		})
+	}
+	shows("rows", "via n3", 2)
+	b.shoot("simulated-bridge")
+	shows("truth", "The scenario is over", 1)
+	shows("rows", "via n3", 0)
+}

@@ -1,0 +1,60 @@
+package trace
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// ErrNoSuspicion is returned by Tell when the trace has no suspicion to tell.
+var ErrNoSuspicion = errors.New("the trace has no such suspicion")
+
+// Tell writes the story of one suspicion of a member, or of any if member is empty: the one with the first false
+// positive, or else with the first verdict, or else the one that spread furthest. It returns the suspected member. The
+// story's length does not depend on the size of the cluster.
+func Tell(w io.Writer, r io.Reader, member string) (string, error) {
+	g := NewLog(nil)
+	var verdicts []Line
+	err := Read(r, func(l Line) error {
+		g.Add(l)
+		if l.Kind == "failed" {
+			verdicts = append(verdicts, l)
+		}
+		return nil
+	})
+	if err != nil {
+		return "", err
+	}
+	all := g.suspicions()
+	byRank := ranked(all)
+	i := slices.IndexFunc(byRank, func(s *suspicion) bool { return member == "" || g.names[s.subject] == member })
+	if i < 0 && g.truncated {
+		return "", fmt.Errorf("%w before it reached its size limit", ErrNoSuspicion)
+	}
+	if i < 0 {
+		return "", ErrNoSuspicion
+	}
+	s := byRank[i]
+	var b strings.Builder
+	if e, found := s.verdict(); found {
+		k := slices.IndexFunc(verdicts, func(l Line) bool {
+			return l.T == e.at && g.node(l.Observer) == e.observer && g.node(l.Subject) == e.subject
+		})
+		b.WriteString(verdictText(verdicts[k]) + "\n")
+	}
+	b.WriteString(g.describe(s, all).String())
+	if g.truncated {
+		b.WriteString("The trace reached its size limit, so later steps and nodes may be missing.\n")
+	}
+	if len(all) > 1 {
+		var subjects []string
+		for _, other := range all {
+			subjects = append(subjects, g.names[other.subject])
+		}
+		fmt.Fprintf(&b, "\nThe run has other suspicions too. Suspected: %s.\n", enumerate(distinct(subjects)))
+	}
+	_, err = io.WriteString(w, b.String())
+	return g.names[s.subject], err
+}

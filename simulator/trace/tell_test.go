@@ -1,0 +1,109 @@
+package trace
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"heartbeat/simulator/oracle"
+)
+
+// written makes a trace of four nodes from entries "TIME ACTION NODE" and "TIME OBSERVERS KIND SUBJECT INCARNATION".
+// Each further observer comes 10 ms later. The kind failed! is a false positive.
+func written(t *testing.T, entries string) (string, *Log) {
+	var text strings.Builder
+	w, g := NewWriter(&text, 0), NewLog(nil)
+	w.Write(0, Line{Kind: KindBegin, Nodes: []string{"n1", "n2", "n3", "n4"}})
+	for entry := range strings.SplitSeq(entries, ";") {
+		f := strings.Fields(entry)
+		at, err := time.ParseDuration(f[0] + "s")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(f) == 3 {
+			w.Write(at, Line{Kind: KindAction, Action: f[1], Text: f[0] + f[1], Fault: "a cut", Nodes: f[2:]})
+			continue
+		}
+		incarnation, _ := strconv.Atoi(f[4])
+		kind, wrong := strings.CutSuffix(f[2], "!")
+		for observer := range strings.SplitSeq(f[1], ",") {
+			w.Write(at, Line{Kind: kind, Observer: observer, Subject: f[3], Incarnation: uint32(incarnation), FalsePositive: wrong})
+			at += 10 * time.Millisecond
+		}
+	}
+	if err := errors.Join(w.Close(), Read(strings.NewReader(text.String()), func(l Line) error { g.Add(l); return nil })); err != nil {
+		t.Fatal(err)
+	}
+	return text.String(), g
+}
+
+const refutedFreeze = `5 freeze n4; 6 n2,n1,n3 suspected n4 1; 6.4 n1,n2 testified n4 1; 6.5 n1,n2,n3 unreachable n4 1;
+	9 resume n4; 9 n1 reachable n4 1; 9 n1,n2,n3 refuted n4 2`
+
+func TestTell(t *testing.T) {
+	for name, tt := range map[string]struct{ entries, story, times string }{
+		"a refutation": {refutedFreeze, `5.00s n4 freezes
+			6.00s n2 suspects n4 (incarnation 1) all 3 know after 20 ms
+			6.40s 2 witnesses testify unreachable at all 3 by 6.52s
+			9.00s n4 refutes with incarnation 2 all 3 know after 20 ms; no verdict`, "[0.02]"},
+		"a restart is no refutation": {"1 kill n4; 2 n1,n2,n3 suspected n4 1; 3 n1,n2,n3 failed n4 1; 8 start n4; 9 n1,n2 joined n4 2",
+			`3.00s n1 declares n4 failed failed at all 3 by 3.02s
+			8.00s n4 starts again
+			9.00s n4 is back with incarnation 2 2 of 3 know after 10 ms`, "[0.02]"},
+		"a false positive comes first, without missing facts": {"1 kill n3; 2 n1 failed n3 0; 3 n1 suspected n4 0; 7 n1 failed! n4 0",
+			`3.00s n1 suspects n4 1 of 2 knows
+			7.00s n1 wrongly declares n4 failed failed at 1 of 2 by 7.00s`, "[]"},
+		"a mass failure, whose verdict a starting node copies": {
+			"1 power-off n3; 1 power-off n4; 7 n1,n2 failed n3 1; 8 n1,n2 failed n4 1; 60 start n4; 61 n4 failed n3 1",
+			`1.00s 2 nodes lose power
+			7.00s n1 declares n3 failed failed at all 2 by 7.01s
+			8.00s n1 has 2 members as failed the same at all 2 by 8.01s`, "[]"},
+		"one side of a cut": {"1 on n4; 2 n1,n2 suspected n4 1; 3 off n4; 4 n1,n2 lapsed n4 1",
+			`1.00s a cut
+			2.00s n1 suspects n4 (incarnation 1) 2 of 3 know after 10 ms
+			3.00s the fault ends
+			4.00s n1 drops the suspicion alive at all 2 by 4.01s; no verdict`, "[]"},
+		"a paused observer":                      {"1 pause n3; 2 n1,n2 suspected n4 1; 9 resume n3; 9 n3 suspected n4 1", "all 2 know after 10 ms", "[0.01]"},
+		"an old doubt about a node that crashes": {"1 n1 suspected n4 1; 30 kill n4; 31 n2,n3 suspected n4 1", "31.00s n2 suspects", "[]"},
+		"two incarnations overlap":               {"1 n1,n2 suspected n4 1; 2 n1 refuted n4 2; 3 n3 suspected n4 2", "2 of 3 know after 10 ms", "[]"},
+		"one incarnation twice":                  {"1 n1 suspected n4 1; 2 n1 lapsed n4 1; 5 n2,n3,n1 suspected n4 1", "5.00s n2 suspects", "[0.02]"},
+	} {
+		text, g := written(t, tt.entries)
+		var got strings.Builder
+		if _, err := Tell(&got, strings.NewReader(text), ""); err != nil || !strings.Contains(oneLine(got.String()), oneLine(tt.story)) {
+			t.Errorf("%s: %v\n%s", name, err, &got)
+		}
+		if d, _ := g.Result(); fmt.Sprintf("%g", d.Times) != tt.times {
+			t.Errorf("%s: all know after %g, want %s", name, d.Times, tt.times)
+		}
+	}
+}
+
+func TestViewsOfASuspect(t *testing.T) {
+	_, g := written(t, refutedFreeze)
+	_, s := g.Result()
+	want := []oracle.StateChange{{At: 6.01, State: "suspect"}, {At: 6.5, State: "unreachable"}, {At: 9, State: "alive again"}}
+	if diff := cmp.Diff(want, s.Views[0].Changes); diff != "" || len(s.Views) != 3 {
+		t.Errorf("%d views; that of n1 (-want +got):\n%s", len(s.Views), diff)
+	}
+}
+
+func TestTellClaimsOnlyWhatATraceShows(t *testing.T) {
+	const oldAndCutOff = `{"t":5,"kind":"action","text":"on: at 5s for 4s: n3 is a frozen host: packets are lost","nodes":["n3"]}
+{"t":6,"kind":"suspected","observer":"n1","subject":"n3"}
+{"t":6.1,"kind":"suspected","observer":"n2","subject":"n3"}
+{"t":7,"kind":"truncated"}`
+	const want = "5.00s  n3 is a frozen host\n6.00s  n1 suspects n3  2 know after 100 ms\nThe trace reached its size limit"
+	var got strings.Builder
+	if _, err := Tell(&got, strings.NewReader(oldAndCutOff), "n3"); err != nil || !strings.HasPrefix(got.String(), want) {
+		t.Errorf("%v\n%s", err, &got)
+	}
+	if _, err := Tell(&got, strings.NewReader(oldAndCutOff), "n1"); !errors.Is(err, ErrNoSuspicion) {
+		t.Errorf("about an observer: %v", err)
+	}
+}
