@@ -77,7 +77,7 @@ test: ## test every package and a cluster of real processes; needs only Go and m
 	@$(TEST_ENV) scripts/test.sh quick $(TESTFLAGS)
 
 .PHONY: demo
-demo: build ## watch five real agents join, crash, rejoin and leave, and a simulated partition
+demo: agent ## watch five real agents join, crash, rejoin and leave, then a simulated partition and the load by size
 	@$(BIN) demo
 
 .PHONY: clean

@@ -92,6 +92,9 @@ func (a *app) simulateLoad(c *cli.Context) error {
 	if err = s.finish(err); curve == nil {
 		return cannotRun(err)
 	}
+	if measured != nil {
+		_ = a.print("\n")
+	}
 	return s.end(c.Context, "the measurement", err, documents{
 		terminal: func(w io.Writer) error { return report.TerminalLoadCurve(w, curve, s.report) },
 		name:     "load.json", json: curve.Write,
@@ -106,17 +109,17 @@ const slowLoad = 10
 func loadCost(sizes []int, idle time.Duration, faults int, faultSizes []int) (seconds float64) {
 	for _, size := range sizes {
 		n := float64(size)
-		seconds += idle.Minutes() * (n/120 + n*n/40000)
+		seconds += idle.Minutes() * (n/170 + n*n/95000)
 	}
 	for _, size := range faultSizes {
 		n := float64(size)
-		seconds += float64(faults) * (n/30 + n*n/1000)
+		seconds += float64(faults) * (n/35 + n*n/2000)
 	}
 	return seconds
 }
 
 func roughly(seconds float64) string {
-	if seconds < 55 {
+	if seconds < 115 {
 		return plural(10*int(seconds/10+0.5), "second")
 	}
 	return plural(int(seconds/60+0.5), "minute")

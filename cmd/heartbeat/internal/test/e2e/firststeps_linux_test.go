@@ -50,11 +50,14 @@ func TestPartitionTutorial(t *testing.T) {
 	}
 }
 
-// `sudo make install` builds nothing, so `make demo` must have built all that exact replay needs.
+// `make demo` builds one executable and `sudo make install` none, so the README's `make build` must come between them.
 func TestDemoThenInstallReplaysExactly(t *testing.T) {
 	testtier.System(t)
 	p, bin, root := &project{t: t, root: repository(t)}, "BIN="+filepath.Join(t.TempDir(), "heartbeat"), t.TempDir()
 	p.must(15*time.Minute, "make", "demo", bin)
+	p.must(time.Minute, "test", "!", "-e", strings.TrimPrefix(bin, "BIN=")+"-simulator")
+	p.must(time.Minute, "grep", "-qF", "`make build && sudo make install`", "README.md")
+	p.must(15*time.Minute, "make", "build", bin)
 	p.must(time.Minute, "make", "install", "BUILT=yes", bin, "PREFIX=/usr/local", "DESTDIR="+root)
 	out := p.must(time.Minute, root+"/usr/local/bin/heartbeat", "simulate", "run", "three-faults", "--seeds", "1", "--details")
 	wantIn(t, out, "Each seed replays exactly")
