@@ -27,8 +27,8 @@ packages_of() {
 
 # sorted reads packages, each with all that it and its tests import, and prints each behind its group.
 sorted() {
-	awk -v list="$changed" '
-		BEGIN { n = split(list, names); for (i = 1; i <= n; i++) changed[names[i]] = 1 }
+	CHANGED=$changed awk '
+		BEGIN { n = split(ENVIRON["CHANGED"], names); for (i = 1; i <= n; i++) changed[names[i]] = 1 }
 		{
 			group = "rest"
 			for (i = 2; i <= NF; i++) if ($i in changed) group = "importers"

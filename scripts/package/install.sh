@@ -121,12 +121,13 @@ if [ "$action" = uninstall ]; then
 	fi
 	[ ! -d "$dest$doc" ] || find "$dest$doc" -depth -type d -empty -delete
 	for folder in "$prefix/share/heartbeat" "$config/services" "$config/tasks" "$config"; do
-		[ ! -d "$dest$folder" ] || rmdir --ignore-fail-on-non-empty "$dest$folder"
+		[ ! -d "$dest$folder" ] || [ -n "$(ls -A "$dest$folder")" ] || rmdir "$dest$folder"
 	done
 	exit
 fi
 if [ "$systemctl" != systemctl ] && [ ! -e "$dest$config/agent.yaml" ]; then # the machine's is made with its folder
-	install -D -m 644 "$made" "$dest$config/agent.yaml"
+	mkdir -p "$dest$config"
+	install -m 644 "$made" "$dest$config/agent.yaml"
 fi
 if [ -z "$dest" ]; then
 	echo "installed $prefix/bin/heartbeat"

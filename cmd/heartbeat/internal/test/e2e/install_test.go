@@ -169,3 +169,37 @@ func TestInstallRefuses(t *testing.T) {
 		wantIn(t, out, tc.want)
 	}
 }
+
+// macOS has neither `install -D` nor long options.
+func TestInstallWithBSDTools(t *testing.T) {
+	t.Parallel()
+	home, tools := t.TempDir(), t.TempDir()
+	for _, name := range []string{"install", "rmdir"} {
+		path, err := exec.LookPath(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		script := "#!/bin/sh\nfor a; do case $a in -D* | --?*) exit 64 ;; esac; done\nexec " + path + ` "$@"`
+		if err := writeExecutable(filepath.Join(tools, name), []byte(script)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, action := range []string{"install", "uninstall"} {
+		if out, err := installer(t, action, home, "PREFIX=~/.local", "PATH="+tools+":"+os.Getenv("PATH")); err != nil {
+			t.Fatalf("%s: %v\n%s", action, err, out)
+		}
+	}
+}
+
+// Browsers block an embedded script whose line ends differ from those of its hash.
+func TestWindowsCheckoutKeepsLineEnds(t *testing.T) {
+	root := repository(t)
+	if exec.Command("git", "-C", root, "rev-parse", "HEAD").Run() != nil {
+		t.Skip("this is no Git checkout")
+	}
+	const page = "HEAD:cmd/heartbeat/internal/diagnosis/ui/page.html"
+	out, err := exec.Command("git", "-C", root, "-c", "core.autocrlf=true", "cat-file", "--filters", page).Output()
+	if err != nil || slices.Contains(out, '\r') {
+		t.Errorf("Git for Windows checks the page out with CRLF (%v)", err)
+	}
+}

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -29,6 +30,15 @@ func toolchainImage(t *testing.T) string {
 	const inputs = "{{.Export}}\n{{.Dir}}/*\n{{range .EmbedFiles}}{{$.Dir}}/{{.}}\n{{end}}" +
 		"{{with .Module}}{{.Dir}}/*\n{{.GoMod}}{{end}}"
 	listing := p.must(10*time.Minute, "go", "list", "-deps", "-export", "-f", inputs, "./cmd/heartbeat", "./scripts/licenses")
+	// The Dockerfile also downloads the other modules of go.mod. Their archives and empty directories satisfy it.
+	downloads := p.must(10*time.Minute, "env", "GOWORK=off", "go", "mod", "download", "-json")
+	for decoder := json.NewDecoder(strings.NewReader(downloads)); decoder.More(); {
+		var module struct{ Dir, GoMod string }
+		if err := decoder.Decode(&module); err != nil {
+			t.Fatal(err)
+		}
+		listing += "\n" + module.Dir + "\n" + module.GoMod
+	}
 	for pattern := range strings.SplitSeq(listing, "\n") {
 		if version, ok := strings.CutSuffix(pattern, ".mod"); ok {
 			pattern = version + ".*"
