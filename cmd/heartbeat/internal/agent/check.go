@@ -6,16 +6,18 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 
+	"heartbeat/cmd/heartbeat/internal/base/account"
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/discovery/services"
 	"heartbeat/gossip"
 	"heartbeat/gossip/transport"
 )
 
-// Check reads every file that an agent with these settings would read, with the permissions of this process. It writes
-// nothing and leaves the configured ports alone, so it can run beside that agent.
+// Check reads every file that an agent with these settings would read, with the permissions of this process. It changes
+// no file and leaves the configured ports alone, so it can run beside that agent.
 // The error is a *config.Error with all problems.
 func Check(s *config.Settings) (services.Files, error) {
 	_, keyringErr := loadKeyring(s)
@@ -47,21 +49,12 @@ func missingServicesDir(s *config.Settings, files services.Files) error {
 	return s.Blame("services.dir", fmt.Errorf("%s does not exist, so no service files are loaded: create it, or correct the path", files.Missing))
 }
 
-// checkDataDir accepts a directory that is missing: the agent or its unit creates it.
+// checkDataDir accepts a directory that is missing if the agent or its unit can create it.
 func checkDataDir(s *config.Settings) error {
 	if s.DataDir == "" {
 		return nil
 	}
-	info, err := os.Stat(s.DataDir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil
-	case err == nil && !info.IsDir():
-		err = errors.New("it is not a directory")
-	case err == nil:
-		err = mayWrite(s.DataDir)
-	}
-	if err != nil {
+	if err := probeDataDir(filepath.Clean(s.DataDir)); err != nil {
 		return s.Blame("data_dir", dataDirError(s.DataDir, err))
 	}
 	if err := checkStateFiles(s.DataDir); err != nil {
@@ -69,6 +62,35 @@ func checkDataDir(s *config.Settings) error {
 	}
 	return nil
 }
+
+// probeDataDir tests the directory, or else the nearest parent that exists.
+func probeDataDir(path string) error {
+	_, err := os.Lstat(path)
+	if parent := filepath.Dir(path); errors.Is(err, fs.ErrNotExist) && parent != path {
+		if path == unitDataDir && account.Self().Name == unitUser {
+			return nil
+		}
+		return probeDataDir(parent)
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if !info.IsDir() {
+		return errors.New("it is not a directory")
+	}
+	err = probeWritable(path)
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return fmt.Errorf("cannot write to %s: %w", path, failed.Err) // without the probe's random name
+	}
+	return err
+}
+
+// systemd creates this directory for this user when it starts docs/heartbeat.service.
+const (
+	unitDataDir = "/var/lib/heartbeat"
+	unitUser    = "heartbeat"
+)
 
 // checkListeners tries each address with a free port, because a running agent has the configured one.
 func checkListeners(s *config.Settings) error {

@@ -29,6 +29,9 @@ type dataDir struct {
 
 const lockName = "agent.lock"
 
+// ErrDataDirInUse means that another agent has locked the data directory.
+var ErrDataDirInUse = errors.New("in use by another agent")
+
 // openDataDir creates the directory when it is missing and locks it. The lock
 // ends with the process, however that ends; its file stays.
 func openDataDir(path string) (*dataDir, error) {
@@ -46,7 +49,7 @@ func openDataDir(path string) (*dataDir, error) {
 		holder := lockHolder(lock)
 		_ = lock.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, fmt.Errorf("the data directory %s is in use by another agent%s: give each agent its own data_dir", path, holder)
+			return nil, fmt.Errorf("the data directory %s is %w%s: give each agent its own data_dir", path, ErrDataDirInUse, holder)
 		}
 		return nil, fmt.Errorf("cannot lock the data directory %s: %w", path, err)
 	}

@@ -36,7 +36,7 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 	if err != nil {
 		first.Result, first.Message = gossip.FindingProblem, strings.ReplaceAll(err.Error(), "\n", "; ")
 		first.Fix = "correct that"
-		if os.Geteuid() > 0 && strings.Contains(first.Message, syscall.EACCES.Error()) {
+		if os.Geteuid() > 0 && strings.Contains(first.Message, syscall.EACCES.Error()) && !cannotCreateDataDir(s) {
 			first.Fix = "run `sudo heartbeat doctor`; do not change the permissions of the keyring or of tokens"
 		}
 	}
@@ -71,6 +71,12 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 		return skip("nothing can be tested: "+oneLine(err), "")
 	}
 	return append(findings, network...), nil
+}
+
+// cannotCreateDataDir reports a problem that a check as root would only hide.
+func cannotCreateDataDir(s *config.Settings) bool {
+	_, err := os.Stat(s.DataDir)
+	return os.IsNotExist(err) && checkDataDir(s) != nil
 }
 
 // adopt fills in what the running agent was started with, where the settings have only a default.

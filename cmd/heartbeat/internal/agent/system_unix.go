@@ -25,8 +25,6 @@ func monotonicMicros() (int64, error) {
 	return now.Nano() / 1000, err
 }
 
-func mayWrite(dir string) error { return unix.Access(dir, unix.W_OK|unix.X_OK) }
-
 // openFileLimit is this process's limit, which Go has raised to the hard one. It is 0 if unknown.
 func openFileLimit() uint64 {
 	var limit syscall.Rlimit

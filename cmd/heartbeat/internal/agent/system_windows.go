@@ -17,8 +17,6 @@ func lockFile(*os.File) error { return errors.ErrUnsupported }
 
 func monotonicMicros() (int64, error) { return 0, errors.ErrUnsupported }
 
-func mayWrite(string) error { return nil }
-
 func openFileLimit() uint64 { return 0 }
 
 func inode(string) uint64 { return 0 }
