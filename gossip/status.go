@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"slices"
+	"time"
 
 	"heartbeat/gossip/internal/links"
 	"heartbeat/gossip/internal/status"
@@ -19,7 +20,7 @@ func (n *Node) membershipProblems() (problems []Problem) {
 	view := n.View()
 	for m := range view.All() {
 		if m.State == membership.Failed && !m.Ephemeral() {
-			problems = append(problems, Problem{Code: "member_failed", Args: map[string]string{"member": m.Name}})
+			problems = append(problems, failedProblem(view, m))
 		}
 	}
 	for _, r := range n.joins.Absent() {
@@ -44,6 +45,15 @@ func (n *Node) membershipProblems() (problems []Problem) {
 		problems = append(problems, Problem{Code: "congested"})
 	}
 	return problems
+}
+
+func failedProblem(view *membership.View, m membership.Member) Problem {
+	args := map[string]string{"member": m.Name}
+	// A probation that is overdue waits for a member that has fallen silent.
+	if left := view.ProbationEnd(m.Name).Sub(view.At()); left > 0 {
+		args["probation_left"] = max(left.Round(time.Second), time.Second).String()
+	}
+	return Problem{Code: "member_failed", Args: args}
 }
 
 // statusFacts adds the problems of the node's configuration to those of Problems.

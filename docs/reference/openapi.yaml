@@ -2377,6 +2377,9 @@ components:
           items:
             type: string
           type: array
+        scattered:
+          description: The members in `from` failed at different times, so no single cut explains them.
+          type: boolean
         to:
           description: The other group of a link fault. The groups may overlap.
           items:
@@ -3124,6 +3127,10 @@ components:
           description: It is running, but stays failed because it flaps or answers few pings. It becomes alive after
             `verdict.probation`, or twice that, without an accusation.
           type: boolean
+        probation_until:
+          description: When the probation ends, unless the member is suspected again. Absent in events.
+          format: date-time
+          type: string
         rtt_ms:
           description: Round-trip time of the last successful direct probe.
           format: double

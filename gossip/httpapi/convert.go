@@ -40,6 +40,11 @@ func toMember(m membership.Member) Member {
 // who speaks against it.
 func (s *Server) fullMember(m membership.Member) Member {
 	out := toMember(m)
+	if m.Probation {
+		if end := s.cfg.Node.View().ProbationEnd(m.Name); !end.IsZero() {
+			out.ProbationUntil = new(end.UTC())
+		}
+	}
 	if m.State == membership.Suspect {
 		if c, ok := s.cfg.Node.Case(m.Name); ok {
 			out.AccusedBy = c.Accusers

@@ -243,6 +243,10 @@ func (s *Server) postForceLeave(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithTimeout(r.Context(), maxSlowRequest)
 	defer cancel()
 	if err := s.cfg.Node.ForceLeave(ctx, req.Name, req.Prune); err != nil {
+		if m, _ := s.cfg.Node.View().Member(req.Name); m.State == membership.Suspect && errors.Is(err, gossip.ErrNotFailed) {
+			return newProblem(http.StatusConflict, ProblemNotFailed, err.Error(),
+				"wait for the verdict, which usually takes seconds, and try again")
+		}
 		return err
 	}
 	return s.acknowledge(w, r, ForceLeaveAnswer{Name: req.Name, Pruned: req.Prune})

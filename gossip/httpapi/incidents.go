@@ -23,11 +23,13 @@ type Incident struct {
 	Message  string `json:"message"`
 	// Directed means that only packets from From to To are affected.
 	Directed bool `json:"directed,omitempty"`
+	// Scattered means that the members in From failed at different times, so no single cut explains them.
+	Scattered bool `json:"scattered,omitempty"`
 }
 
 func toIncidents(incidents []incident.Incident) (headline string, out []Incident) {
 	for _, i := range incidents {
-		out = append(out, Incident{i.Kind, i.From, i.To, i.Relays, i.Measured, i.Message, i.Directed})
+		out = append(out, Incident{i.Kind, i.From, i.To, i.Relays, i.Measured, i.Message, i.Directed, i.Scattered})
 	}
 	return incident.Headline(incidents), out
 }

@@ -17,6 +17,7 @@ import (
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/links"
 	"heartbeat/gossip/internal/status"
+	"heartbeat/membership"
 )
 
 // FeatureStatus means that the node has GET /v1/status and responds to other nodes' status requests.
@@ -245,11 +246,18 @@ func (s *Server) serviceStatuses() []ServiceStatus {
 	if err != nil {
 		return out
 	}
+	view := s.cfg.Node.View()
 	for name, instances := range services.All() {
-		one := ServiceStatus{Name: name, Total: len(instances)}
+		one := ServiceStatus{Name: name}
 		one.FailOpen = slices.ContainsFunc(instances, func(i gossip.Instance) bool { return i.FailOpen })
 		for _, i := range instances {
-			if i.Serving && !i.FailOpen {
+			healthy := i.Serving && !i.FailOpen
+			m, _ := view.Member(i.Node)
+			if m.State == membership.Left && !healthy { // a healthy one still gets traffic while its agent restarts
+				continue
+			}
+			one.Total++
+			if healthy {
 				one.Healthy++
 			} else if i.State == gossip.ServiceDraining {
 				one.Draining++

@@ -30,6 +30,8 @@ type Member struct {
 	ForcedOut bool `json:"forced_out"`
 	// Probation means that the member runs but is shown as failed, because it flaps or answers few probes.
 	Probation bool `json:"probation,omitempty"`
+	// ProbationUntil is when the probation ends unless the member is suspected again. Events do not have it.
+	ProbationUntil *time.Time `json:"probation_until,omitempty"`
 	// Unreachable marks a suspect that neither the witnesses nor the answering node get an answer from.
 	Unreachable bool `json:"unreachable,omitempty"`
 	// Via names a relay if the member answers through it, but not the answering node's direct pings.

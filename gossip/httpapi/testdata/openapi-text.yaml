@@ -178,6 +178,7 @@ fields:
     via: A relay, if the member answers through it but not the direct pings of the responding node.
     probation: It is running, but stays failed because it flaps or answers few pings. It becomes alive after
       `verdict.probation`, or twice that, without an accusation.
+    probation_until: When the probation ends, unless the member is suspected again. Absent in events.
     local: It is the responding node.
     accused_by: Accusers and witnesses of a suspect. Events have `by` instead.
     rtt_ms: Round-trip time of the last successful direct probe.
@@ -579,6 +580,7 @@ fields:
     relays: The members that reach both groups.
     measured: Number of links between the groups that were tested.
     message: The incident in words.
+    scattered: The members in `from` failed at different times, so no single cut explains them.
   Links:
     headline: The incidents in one line. Absent unless links are faulty or members have failed.
     incidents: Faults between groups, then groups of failed members, then what is still unknown.

@@ -38,6 +38,11 @@ func hasFailed(member membership.Member) bool {
 	return member.State == membership.Failed && !member.Probation
 }
 
+// isSilent reports whether a lost member's host has refused no packet since about the time of the suspicion.
+func (m *Monitor) isSilent(member membership.Member) bool {
+	return !m.host.Refused(member, member.Since.Add(-onsetMemory))
+}
+
 func isCutOff(view *membership.View) bool {
 	return view.Condition() == membership.Minority || view.Condition() == membership.Isolated
 }

@@ -87,8 +87,11 @@ func (m *Monitor) incidents(ctx context.Context, hinted bool, silent []string) (
 		overdue := state.Heard || isCutOff(view) // a node that is cut off doubts itself, and reaches its verdicts late
 		switch {
 		case slices.ContainsFunc(result.Found, func(i incident.Incident) bool { return i.Involves(member.Name) }):
+		case member.Probation && !overdue: // it runs
 		case member.State == membership.Failed, member.Unreachable, overdue && state.Doubted:
 			state.Lost = true
+			state.Silent = m.isSilent(member)
+			state.Late = state.Silent && isCutOff(view)
 		}
 		return state
 	})
@@ -103,6 +106,7 @@ func membersOf(view *membership.View, judge func(membership.Member) incident.Mem
 		if member.State != membership.Left && !expendable {
 			one := judge(member)
 			one.Name, one.Addr, one.Tags, one.Since = member.Name, member.Addr.Addr(), member.Tags, member.Since
+			one.FirstSeen = member.FirstSeen
 			if member.State == membership.Alive { // if it is lost, it has not even been accused yet
 				one.Since = view.At()
 			}

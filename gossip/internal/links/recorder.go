@@ -86,7 +86,7 @@ func (m *Monitor) recordIncidents(now time.Time) {
 	}
 	n := r.notice
 	r.mu.Unlock()
-	r.followFailures(view, m.absent, n.deaf.stillAbsent(view, 3*every), now)
+	m.followFailures(view, n.deaf.stillAbsent(view, 3*every), now)
 
 	asOf := n.changed
 	if r.changed.After(asOf) {
@@ -108,9 +108,10 @@ func (m *Monitor) recordIncidents(now time.Time) {
 }
 
 // followFailures updates the incidents of lost members.
-func (r *recorder) followFailures(view *membership.View, absent absentees, deaf []string, now time.Time) {
+func (m *Monitor) followFailures(view *membership.View, deaf []string, now time.Time) {
+	r := &m.recorder
 	var lost []string
-	for _, member := range absent.members {
+	for _, member := range m.absent.members {
 		if hasFailed(member) && !member.Ephemeral() {
 			lost = append(lost, member.Name)
 		}
@@ -128,12 +129,14 @@ func (r *recorder) followFailures(view *membership.View, absent absentees, deaf 
 		return
 	}
 	members := membersOf(view, func(member membership.Member) incident.Member {
-		return incident.Member{Lost: hasFailed(member), Heard: slices.Contains(deaf, member.Name)}
+		// Silent stays unset. It singles out the latest failure, whose episode would then end with the next one.
+		late := isCutOff(view) && m.isSilent(member)
+		return incident.Member{Lost: hasFailed(member), Late: late, Heard: slices.Contains(deaf, member.Name)}
 	})
 	r.failures, r.unsettled = nil, time.Time{}
 	for _, i := range incident.Explain(members, incident.Conclusion{}) {
 		for _, name := range i.Lost {
-			if since, known := absent.onset[name]; known && since.Before(i.Since) {
+			if since, known := m.absent.onset[name]; known && since.Before(i.Since) {
 				i.Since = since
 			}
 		}

@@ -18,6 +18,8 @@ import (
 var _ = component.DeclareProblems(map[string]component.ProblemType{
 	"member_failed": {Severity: component.Critical, Subject: "member", Derived: true,
 		Message: "member $member has failed or is unreachable", Command: "heartbeat why $member"},
+	"member_churn": {Severity: component.Advice,
+		Message: "new members keep joining and failing; set node.ephemeral on those that do not return under their names"},
 	"member_missing": {Severity: component.Unknown, Subject: "member",
 		Message: "member $member has not been seen since $nodes restarted; start it, unless it is gone for good",
 		Command: "heartbeat force-leave $member", RunOn: "$node"},
@@ -73,6 +75,10 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Message: "gossip is not encrypted on $nodes; give all nodes one encryption.keyring",
 		Command: "heartbeat help keygen"},
 })
+
+// probationMessage words member_failed for a member that runs.
+const probationMessage = "member $member is running, but on probation: it is listed as failed for about " +
+	"$probation_left more, unless it is suspected again"
 
 // Finding is a problem as it is shown.
 type Finding struct {
@@ -136,6 +142,9 @@ func compare(a, b Finding) int {
 // describe fills in the texts for a reader on the node self.
 func (f *Finding) describe(self string) {
 	e := lookup(f.Code)
+	if f.Code == "member_failed" && f.Args["probation_left"] != "" {
+		e.Message = probationMessage
+	}
 	value := func(name string) string {
 		switch {
 		case name == "nodes":

@@ -10,6 +10,9 @@ import (
 // leastFolded is the smallest group of failed members that is one finding.
 const leastFolded = 3
 
+// leastChurn is how many members must join and fail after another has failed, for the advice member_churn.
+const leastChurn = 3
+
 // Explained returns the findings with one for each incident, in place of those about its links and members.
 func (s *Survey) Explained(incidents []incident.Incident) []Finding {
 	if len(incidents) == 0 {
@@ -18,6 +21,9 @@ func (s *Survey) Explained(incidents []incident.Incident) []Finding {
 	rest := slices.Clone(s.unfolded)
 	var grouped []Finding
 	for _, i := range incidents {
+		if i.Newcomers >= leastChurn {
+			grouped = append(grouped, Describe(component.Problem{Code: "member_churn"}, s.self))
+		}
 		var failed []Finding
 		rest = withoutLinks(rest, i)
 		folds := len(i.Lost) >= leastFolded || i.OfLinks()
@@ -34,6 +40,9 @@ func (s *Survey) Explained(incidents []incident.Incident) []Finding {
 			continue
 		}
 		f.Message = i.Message
+		if i.Scattered && len(incidents) == 1 { // otherwise the command could also remove the members beyond a cut
+			f.Command = "heartbeat force-leave --state failed"
+		}
 		grouped = append(grouped, f)
 	}
 	findings := append(grouped, s.shorten(rest)...)

@@ -57,9 +57,7 @@ func (a *app) memberInfo(c *cli.Context, api *httpapi.Client, name string) error
 	if m.Via != "" {
 		state.text += " (via " + clean(m.Via) + ")"
 	}
-	if m.Probation {
-		state.text += " (on probation)"
-	}
+	state.text += probationText(m, answer.At)
 	if len(m.AccusedBy) > 0 {
 		state.text += " (accused by " + clean(listed(m.AccusedBy)) + ")"
 	}

@@ -57,13 +57,18 @@ func statusText(term *terminal, s *httpapi.Status) string {
 	title := fmt.Sprintf("%s: %s", clean(cmp.Or(s.Cluster, "cluster")), clean(s.Summary))
 	fmt.Fprintf(&b, "%s (asked %s)\n\n", term.style(styleHeader, title), clean(s.Node))
 	shown := make(map[string]int)
+	previous := ""
 	for i, p := range s.Problems {
 		if shown[p.Code]++; shown[p.Code] <= shownPerCode {
 			where := ""
 			if p.RunOn != "" && p.RunOn != s.Node {
 				where = " on " + clean(p.RunOn)
 			}
-			writeProblem(&b, term, clean(p.Severity), clean(p.Message))
+			reference := headlineReference(s, p)
+			if reference == "" || reference != previous {
+				writeProblem(&b, term, clean(p.Severity), cmp.Or(reference, clean(p.Message)))
+			}
+			previous = reference
 			if p.Command != "" {
 				fmt.Fprintf(&b, "%*snext%s: %s\n", severityWidth, "", where, clean(p.Command)) // unwrapped, for pasting
 			}
@@ -83,6 +88,22 @@ func statusText(term *terminal, s *httpapi.Status) string {
 	return b.String()
 }
 
+// headlineReference returns the words that stand for a problem that the headline has described, or "".
+func headlineReference(s *httpapi.Status, p httpapi.StatusProblem) string {
+	singleFailure := p.Code == "member_failed" && p.Args["similar"] == "" && slices.Contains(p.Nodes, s.Node)
+	for n, i := range s.Incidents {
+		covers := singleFailure && i.Kind == "failed" && slices.Contains(i.From, p.Subject)
+		switch {
+		case !strings.Contains(s.Headline, i.Message), p.Message != i.Message && !covers:
+		case len(s.Incidents) == 1:
+			return "the incident above"
+		default:
+			return fmt.Sprintf("incident %d above", n+1)
+		}
+	}
+	return ""
+}
+
 const severityWidth = len("critical  ")
 
 func writeProblem(b *strings.Builder, term *terminal, severity, message string) {
@@ -98,8 +119,6 @@ func writeLabeled(b *strings.Builder, term *terminal, label, text string) {
 }
 
 func statusRows(s *httpapi.Status) [][2]string {
-	members := fmt.Sprintf("%d alive", s.Members.Alive) + countIfAny(s.Members.Suspect, "suspect") +
-		countIfAny(s.Members.Failed, "failed") + countIfAny(s.Members.Left, "left")
 	var impaired, healthy, leads, jobs, templates, voters []string
 	for _, service := range s.Services {
 		text := fmt.Sprintf("%s %d/%d healthy", service.Name, service.Healthy, service.Total)
@@ -144,10 +163,15 @@ func statusRows(s *httpapi.Status) [][2]string {
 		sessions = fmt.Sprintf("%d open, %d pending release", s.Sessions, s.PendingReleases)
 	}
 	return [][2]string{
-		{"members", members}, {"services", someItems(append(impaired, healthy...))},
+		{"members", memberCounts(s.Members)}, {"services", someItems(append(impaired, healthy...))},
 		{"leads", someItems(leads)}, {"jobs", someItems(jobs)}, {"templates", someItems(templates)},
 		{"voters", someItems(voters)}, {"sessions", sessions},
 	}
+}
+
+func memberCounts(n httpapi.Counts) string {
+	return fmt.Sprintf("%d alive", n.Alive) + countIfAny(n.Suspect, "suspect") + countIfAny(n.Failed, "failed") +
+		countIfAny(n.Left, "left")
 }
 
 func countIfAny(n int, what string) string {

@@ -4,73 +4,86 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"heartbeat/gossip/usertext/words"
 )
 
 // Lost members run no tests, so their groups follow from their tags, subnets and times of failure.
 
-const (
-	// together is the longest time between two failures that count as one incident.
-	together = 30 * time.Second
-	// EnoughHeard members show that a group of any size is running. Of a small one, half are enough.
-	EnoughHeard = 4
-)
+// EnoughHeard members show that a group of any size is running. Of a small one, half are enough.
+const EnoughHeard = 4
 
 // losses is a cluster with lost members.
 type losses struct {
-	*Namer
+	*Namer // see asOf
 	byName map[string]Member
 	side   []string // the members that are not lost
 }
 
-// failures returns the incidents of the lost members, largest first.
+// failures returns the incidents of the lost members, largest first. The scattered failures are one, which comes last.
 func failures(members []Member) (all []Incident) {
-	l := losses{Namer: NewNamer(members), byName: make(map[string]Member)}
-	var lost, beyond, scattered []string
+	l := losses{byName: make(map[string]Member)}
+	var lost []Member
 	for _, m := range members {
 		if m.Lost {
-			lost, l.byName[m.Name] = append(lost, m.Name), m
+			lost = append(lost, m)
+			l.byName[m.Name] = m
 		} else if !m.Doubted {
 			l.side = append(l.side, m.Name)
 		}
 	}
-	for _, group := range l.byTime(lost) {
-		if len(group) > len(members)-len(lost) { // one cut is likelier than a fault in each of the other zones
-			beyond = append(beyond, group...)
+	distinct, scattered := splitRoutine(bursts(lost))
+	var beyond burst
+	for _, b := range distinct {
+		if len(b) > len(members)-len(lost) { // one cut is likelier than a fault in each of the other zones
+			beyond = append(beyond, b...)
 		} else {
-			scattered = append(scattered, group...)
+			all = append(all, l.asOf(b, members).describeBurst(b)...)
 		}
 	}
 	if len(beyond) > 0 {
-		all = append(all, l.describeSide(sorted(beyond)))
-	}
-	whole, rest := l.cover(sorted(scattered))
-	for _, s := range whole {
-		all = append(all, l.describeGroup(s.members))
-	}
-	for _, group := range l.byTime(rest) {
-		all = append(all, l.describeGroup(group))
+		all = append(all, l.asOf(beyond, members).describeSide(beyond.names()))
 	}
 	slices.SortStableFunc(all, func(a, b Incident) int { return len(b.Lost) - len(a.Lost) })
+	if len(scattered) > 0 {
+		all = append(all, describeScattered(scattered))
+	}
 	return all
 }
 
-func sorted(names []string) []string { return slices.SortedFunc(slices.Values(names), words.Compare) }
-
-// byTime groups the members that were lost together, latest first.
-func (l losses) byTime(names []string) (groups [][]string) {
-	slices.SortStableFunc(names, func(a, b string) int { return l.byName[b].Since.Compare(l.byName[a].Since) })
-	for len(names) > 0 {
-		end := 1
-		for end < len(names) && l.byName[names[end-1]].Since.Sub(l.byName[names[end]].Since) <= together {
-			end++
-		}
-		groups, names = append(groups, sorted(names[:end])), names[end:]
-	}
-	return groups
+// asOf names groups without the members that were lost before the burst. A host that died yesterday must not keep its
+// zone from being named today.
+func (l losses) asOf(b burst, members []Member) losses {
+	earlier := func(m Member) bool { return m.Lost && m.Since.Before(b.began()) }
+	l.Namer = NewNamer(slices.DeleteFunc(slices.Clone(members), earlier))
+	return l
 }
+
+func (l losses) describeBurst(b burst) (all []Incident) {
+	whole, rest := l.cover(b.names())
+	for _, s := range whole {
+		all = append(all, l.describeGroup(s.members))
+	}
+	if len(rest) > 0 {
+		all = append(all, l.describeGroup(rest))
+	}
+	return all
+}
+
+func describeScattered(b burst) Incident {
+	names := b.names()
+	i := Incident{Kind: Failed, From: names, FromLabel: Label(names), Lost: names, Since: b.began(), Scattered: true}
+	for _, m := range b {
+		if m.joinedAfter(i.Since) {
+			i.Newcomers++
+		}
+	}
+	i.Message = fmt.Sprintf("%d members have failed at different times, most recently %s; "+
+		"force-leave clears those that are gone for good", len(b), b[0].Name)
+	return i
+}
+
+func sorted(names []string) []string { return slices.SortedFunc(slices.Values(names), words.Compare) }
 
 // incident is a one-way cut if the group's packets still arrive, and otherwise a failure.
 func (l losses) incident(group []string) Incident {

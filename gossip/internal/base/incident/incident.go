@@ -2,13 +2,13 @@
 // does no I/O. `heartbeat status`, `links`, `partitions`, the events and the web UI all show its text.
 //
 // An Inquiry selects tests (inquiry.go), keeps their results (evidence.go) and finds groups in them (model.go,
-// conclude.go). Explain adds the lost members (failure.go) and the words (sentence.go, name.go). A History follows the
-// incidents over time.
+// conclude.go). Explain adds the lost members (burst.go, failure.go) and the words (sentence.go, name.go). A History
+// follows the incidents over time.
 //
 // Invariants:
 //   - A running member is in a group only if its own link to the other group was measured.
 //   - No fault is named that a measurement contradicts. Whatever is left over is reported as Unknown.
-//   - A tag or subnet names a group only if it selects exactly the group's members.
+//   - A tag or subnet names a group only if it selects exactly the group's members, apart from those lost earlier.
 package incident
 
 import (
@@ -23,12 +23,17 @@ import (
 
 // Member is a member that has not left.
 type Member struct {
-	Name string
-	Addr netip.Addr
-	Tags map[string]string
+	Name      string
+	Addr      netip.Addr
+	Tags      map[string]string
+	FirstSeen time.Time
 	// Lost says that it has failed or is unreachable, since that time.
 	Lost  bool
 	Since time.Time
+	// Silent says that its host has not refused packets, as it would after a crash of the process.
+	Silent bool
+	// Late says that this node may have noticed the loss late, because it is cut off itself.
+	Late bool
 	// Doubted says that it did not respond just now.
 	Doubted bool
 	// Heard says that its packets arrive at some member, whose own packets it does not answer.
@@ -60,6 +65,9 @@ type Incident struct {
 	Relays   []string // the members that reach both groups
 	Lost     []string // the lost members that it accounts for
 	Side     []string // the remaining members, if they are fewer than Lost
+
+	Scattered bool // the members in Lost failed at different times
+	Newcomers int  // how many of those joined after the first had failed
 
 	Measured int           // links between From and To
 	Loss     float64       // of their round trips, on average

@@ -3,6 +3,7 @@ package plaintext
 import (
 	"io"
 	"maps"
+	"slices"
 
 	"github.com/rs/zerolog"
 )
@@ -20,6 +21,11 @@ var asTheyAre = []string{zerolog.TimestampFieldName, zerolog.LevelFieldName, zer
 
 // prepare cleans what the console writer would show as it is.
 func prepare(event map[string]any) error {
+	if event["event"] == "incident" { // its message has all that the fields say
+		maps.DeleteFunc(event, func(key string, _ any) bool {
+			return key != "event" && key != "incident" && !slices.Contains(asTheyAre, key)
+		})
+	}
 	for _, part := range asTheyAre {
 		if text, ok := event[part].(string); ok {
 			event[part] = Clean(text)
