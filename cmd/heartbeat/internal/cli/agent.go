@@ -38,7 +38,7 @@ func (a *app) agentCmd() *cli.Command {
 				Stderr:   a.stderr,
 			})
 			if _, unusable := errors.AsType[*config.Error](err); unusable {
-				return badConfig(err)
+				return cannotStart(c, settings, err)
 			}
 			if err != nil {
 				return &failure{code: exitFailed, err: fmt.Errorf("the agent has stopped: %w", err)}

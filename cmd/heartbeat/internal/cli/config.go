@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"net"
 	"os"
 	"strings"
 
@@ -103,6 +104,9 @@ func resolveWith(c *cli.Context, file string) (*config.Settings, error) {
 	src := config.Sources{File: file, Env: os.Environ()}
 	for _, list := range []shorthand{{flag: "join", key: "cluster.seeds"}, {flag: "tag", key: "node.tags"}} {
 		if values := c.StringSlice(list.flag); len(values) > 0 {
+			if list.flag == "join" {
+				values = seedList(values)
+			}
 			src.Flags = append(src.Flags, config.Flag{Name: "--" + list.flag, Key: list.key, Value: strings.Join(values, ",")})
 		}
 	}
@@ -118,9 +122,45 @@ func resolveWith(c *cli.Context, file string) (*config.Settings, error) {
 		}
 		src.Flags = append(src.Flags, f)
 	}
+	var err error
+	src.Flags, err = splitPorts(src.Flags)
+	if err != nil {
+		return nil, err
+	}
 	settings, err := config.Resolve(src)
 	if err != nil {
 		return nil, badConfig(err)
 	}
 	return settings, nil
+}
+
+// portSettings has the flags that also take HOST:PORT, with the setting for the port.
+var portSettings = map[string]string{"--bind": "network.port", "--advertise": "network.advertise_port"}
+
+// splitPorts turns each HOST:PORT into two settings.
+func splitPorts(flags []config.Flag) (split []config.Flag, err error) {
+	for _, f := range flags {
+		key := portSettings[f.Name]
+		host, port, err := net.SplitHostPort(f.Value)
+		if key == "" || err != nil || isInterface(f.Value) {
+			split = append(split, f)
+			continue
+		}
+		for _, other := range flags {
+			if other.Key == key && other.Value != port {
+				return nil, usagef("%s %s and %s %s contradict each other: give the port once", f.Name, f.Value, other.Name, other.Value)
+			}
+		}
+		split = append(split, config.Flag{Name: f.Name, Key: key, Value: port})
+		if host != "" {
+			split = append(split, config.Flag{Name: f.Name, Key: f.Key, Value: host})
+		}
+	}
+	return split, nil
+}
+
+// isInterface recognizes a name such as eth0:1.
+func isInterface(name string) bool {
+	_, err := net.InterfaceByName(name)
+	return err == nil
 }

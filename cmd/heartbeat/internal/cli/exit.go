@@ -46,6 +46,8 @@ type failure struct {
 	code int
 	err  error
 	hint string // what to do next; "" when err says so already
+	// command is a command line that works. It is not wrapped, so that it can be pasted.
+	command string
 }
 
 func (f *failure) Error() string {
@@ -86,6 +88,9 @@ func finish(ctx context.Context, stderr io.Writer, err error) int {
 		return exitOK
 	case errors.As(err, &f):
 		say(f.Error())
+		if f.command != "" {
+			fmt.Fprint(stderr, daemonlog.Error.Mark(stderr, "Try this instead:\n  "+plaintext.Clean(f.command)+"\n"))
+		}
 		return f.code
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		say("interrupted before completion")

@@ -72,6 +72,11 @@ func readPartition(c *cli.Context) (r containerfault.Request, command []string, 
 			return r, nil, err
 		}
 	}
+	// With --for or a command, these words are the names of containers.
+	untimed := limit == 0 && !c.IsSet("for")
+	if untimed && slices.Contains([]string{"list", "ls", "status", "heal", "clear"}, c.Args().First()) {
+		return r, nil, usagef("fault partition takes containers and --for: %s, and %s", faultsHint, healHint)
+	}
 	f, err := readEffectFlags(c, limit)
 	if err != nil {
 		return r, nil, err

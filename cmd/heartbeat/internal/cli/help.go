@@ -6,8 +6,6 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
-
-	"heartbeat/gossip"
 )
 
 // topics are the help texts that belong to no verb.
@@ -42,18 +40,17 @@ func (a *app) helpCmd() *cli.Command {
 }
 
 func (a *app) noTopic(inv *invocation, word string, err error) error {
-	if len(inv.path) > 0 {
+	if len(inv.path) > 0 || suggestions[word] != "" {
 		return err
 	}
 	names := visibleNames(a.root.Commands)
 	for _, t := range topics {
 		names = append(names, t.name)
 	}
-	near := gossip.Nearest(word, names)
-	if near == "" {
-		near = ": `heartbeat help` lists them"
+	if meant := misspelled(word, names); meant != "" {
+		return usagef("%q is neither a command nor a help topic; did you mean %q?", word, meant)
 	}
-	return usagef("%q is neither a command nor a help topic%s", word, near)
+	return usagef("%q is neither a command nor a help topic: `heartbeat help` lists them", word)
 }
 
 // showHelp prints the help of the command that path leads to.

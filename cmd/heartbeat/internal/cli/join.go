@@ -19,12 +19,13 @@ func (a *app) joinCmd() *cli.Command {
 			"DNS SRV records. One responding seed is enough. Without a port, the agent tries its own\n" +
 			"gossip port, then 7946.",
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-			for _, seed := range c.Args().Slice() {
+			seeds := seedList(c.Args().Slice())
+			for _, seed := range seeds {
 				if note := config.SeedNote(seed); note != "" {
 					a.note("%s", note)
 				}
 			}
-			answer, err := api.Join(c.Context, c.Args().Slice())
+			answer, err := api.Join(c.Context, seeds)
 			if err != nil {
 				return err
 			}
@@ -38,4 +39,18 @@ func (a *app) joinCmd() *cli.Command {
 			return a.print("joined through " + clean(strings.Join(answer.Joined, ", ")) + "\n")
 		}),
 	}
+}
+
+// seedList also accepts seeds that are separated by commas, and a port alone for an agent on the same host.
+func seedList(args []string) (seeds []string) {
+	for _, arg := range args {
+		if strings.HasPrefix(arg, "file:") { // a path may have a comma
+			seeds = append(seeds, arg)
+			continue
+		}
+		for seed := range strings.SplitSeq(arg, ",") {
+			seeds = append(seeds, withLoopback(seed))
+		}
+	}
+	return seeds
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -17,11 +18,12 @@ import (
 // argument that is not a flag and knows global flags in front of the verb only;
 // parse lifts both limits, so that `force-leave n3 --prune --address A` works.
 type invocation struct {
-	path    []*cli.Command // the verb, and its subcommand if it has some
-	globals []string
-	flags   []string
-	args    []string
-	help    bool // -h or --help was among the flags
+	path      []*cli.Command // the verb, and its subcommand if it has some
+	globals   []string
+	flags     []string
+	args      []string
+	help      bool // -h or --help was among the flags
+	spellings []spelling
 }
 
 // normalised is the command line as the flag library wants it.
@@ -64,7 +66,7 @@ func (a *app) parse(words []string) (*invocation, error) {
 			}
 			inv.args = append(inv.args, words...)
 			words = nil
-		case word == "--version" && len(inv.path) == 0:
+		case slices.Contains([]string{"--version", "-version", "-v"}, word) && len(inv.path) == 0:
 			word = "version"
 			fallthrough
 		case len(word) < 2 || word[0] != '-':
@@ -82,6 +84,9 @@ func (a *app) parse(words []string) (*invocation, error) {
 	if inv.help {
 		return inv, nil
 	}
+	if err := inv.checkGlobalAliases(a.root.Flags); err != nil {
+		return nil, err
+	}
 	return inv, inv.checkArgs()
 }
 
@@ -95,23 +100,13 @@ func (a *app) parseWord(inv *invocation, word string) error {
 		inv.args = append(inv.args, word)
 		return nil
 	}
-	for _, c := range candidates {
-		if c.HasName(word) {
-			inv.path = append(inv.path, c)
+	for _, name := range append([]string{word}, commandAliases[word]...) {
+		if i := slices.IndexFunc(candidates, func(c *cli.Command) bool { return c.HasName(name) }); i >= 0 {
+			inv.path = append(inv.path, candidates[i])
 			return nil
 		}
 	}
-	what := "command"
-	if len(inv.path) > 0 {
-		what = "subcommand of " + inv.name()
-	}
-	if meant, ok := suggestions[word]; ok && len(inv.path) == 0 {
-		return usagef("%q is not a command: %s", word, meant)
-	}
-	if near := gossip.Nearest(word, visibleNames(candidates)); near != "" {
-		return usagef("%q is not a %s%s", word, what, near)
-	}
-	return usagef("%q is not a %s: see %q", word, what, inv.name()+" --help")
+	return inv.unknownCommand(candidates, word)
 }
 
 // parseFlag takes the flag word, and its value from rest unless it follows an
@@ -123,8 +118,19 @@ func (a *app) parseFlag(inv *invocation, word string, rest []string) (int, error
 		return 0, nil
 	}
 	flag, global := inv.lookupFlag(a.root.Flags, name)
-	if flag == nil {
-		return 0, inv.unknownFlag(a.root.Flags, word)
+	isAlias := flag == nil
+	if isAlias {
+		meant, implied := inv.resolveAlias(a.root.Flags, name)
+		if meant == "" {
+			return 0, inv.unknownFlag(a.root, word)
+		}
+		if implied != "" && hasValue {
+			return 0, usagef("flag %s takes no value: it means --%s %s", dashed(name), meant, implied)
+		}
+		if implied != "" {
+			value, hasValue = implied, true
+		}
+		flag, global = inv.lookupFlag(a.root.Flags, meant)
 	}
 	// The library refuses two forms of one flag, so it only sees the first.
 	taken := []string{dashed(flag.Names()[0])}
@@ -153,6 +159,9 @@ func (a *app) parseFlag(inv *invocation, word string, rest []string) (int, error
 		}
 		last := &taken[len(taken)-1]
 		*last = strings.TrimSuffix(*last, value) + d.String() // the library knows Go's notation only
+	}
+	if err := inv.addSpelling(spelling{flag: flag, typed: dashed(name), value: value, isAlias: isAlias}); err != nil {
+		return 0, err
 	}
 	if global {
 		inv.globals = append(inv.globals, taken...)
@@ -198,40 +207,6 @@ func takesGlobal(verb *cli.Command, name string) bool {
 	return verb.Category == categoryAsk || name == flagNoColor
 }
 
-func (inv *invocation) unknownFlag(globals []cli.Flag, word string) error {
-	var names []string
-	add := func(flags []cli.Flag) {
-		for _, f := range flags {
-			for _, n := range f.Names() {
-				if len(n) > 1 && (len(inv.path) == 0 || takesGlobal(inv.path[0], n) || findFlag(inv.command().Flags, n) != nil) {
-					names = append(names, "--"+n)
-				}
-			}
-		}
-	}
-	add(globals)
-	if c := inv.command(); c != nil {
-		add(c.Flags)
-	}
-	typed, _, _ := strings.Cut(word, "=")
-	if c := inv.command(); c != nil && (c.Name == "events" || c.Name == "monitor") && (typed == "-f" || typed == "--follow") {
-		return usagef("%s has no flag %s: it always runs until Ctrl-C, so omit the flag", inv.name(), typed)
-	}
-	if key := strings.TrimLeft(typed, "-"); len(inv.path) > 0 && inv.path[0].Name == simulateName && isOverride(inv.command(), key) {
-		return usagef("%s has no flag %s: use --set %s=VALUE", inv.name(), typed, key)
-	}
-	if slices.Contains(names, "--join") && slices.Contains(joinSynonyms, strings.TrimLeft(typed, "-")) {
-		return usagef(`%s has no flag %s; did you mean "--join"?`, inv.name(), typed)
-	}
-	if near := gossip.Nearest("--"+strings.TrimLeft(typed, "-"), names); near != "" {
-		return usagef("%s has no flag %s%s", inv.name(), typed, near)
-	}
-	return usagef("%s has no flag %s: see %q", inv.name(), typed, inv.name()+" --help")
-}
-
-// joinSynonyms are the names that the settings and other programs have for --join.
-var joinSynonyms = []string{"seed", "seeds", "cluster.seeds", "peer", "peers", "retry-join"}
-
 // checkArgs compares the number of arguments with the command's ArgsUsage.
 func (inv *invocation) checkArgs() error {
 	c := inv.command()
@@ -244,12 +219,12 @@ func (inv *invocation) checkArgs() error {
 	least, most := argBounds(c.ArgsUsage)
 	usage := strings.TrimSpace(inv.name() + " " + c.ArgsUsage)
 	switch n := len(inv.args); {
+	case n < least && missingArgumentHints[inv.key()] != "":
+		return usagef("too few arguments: %s; %s", usage, missingArgumentHints[inv.key()])
 	case n < least:
 		return usagef("too few arguments: %s", usage)
-	case n > most && most == 0 && inv.path[0].Category == categoryAsk && findFlag(c.Flags, "name") != nil:
-		return usagef("%s takes no arguments: `%s --name %s` lists only that member, and `heartbeat info %[3]s` shows its details", usage, inv.name(), quoted(inv.args[0]))
 	case n > most && most == 0:
-		return usagef("%s takes no arguments, but got %q", usage, inv.args[0])
+		return inv.unexpectedArgument()
 	case n > most:
 		return usagef("too many arguments, starting at %q: %s", inv.args[most], usage)
 	case n > 0 && inv.args[0] == "" && !c.Hidden: // drain "$UNSET" must not mean the whole node
@@ -297,7 +272,7 @@ func oneOf(flag, value string, choices []string) error {
 		return nil
 	}
 	return usagef("invalid --%s %q: choose one of %s%s", flag, value,
-		strings.Join(choices, ", "), gossip.Nearest(value, choices))
+		strings.Join(choices, ", "), gossip.Nearest(cmp.Or(valueSuggestions[value], strings.ToLower(value)), choices))
 }
 
 // plural is "1 member", "3 members".

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -304,17 +305,23 @@ func TestCompletion(t *testing.T) {
 // TestHabitsLeadSomewhere: what the hints recommend exists.
 func TestHabitsLeadSomewhere(t *testing.T) {
 	a := newApp(nil, new(bytes.Buffer), new(bytes.Buffer))
-	for typed, meant := range suggestions {
+	for typed := range suggestions {
 		if slices.Contains(visibleNames(a.root.Commands), typed) {
 			t.Errorf("%s is a verb", typed)
 		}
+	}
+	hints := slices.Collect(maps.Values(suggestions))
+	for _, table := range slices.AppendSeq(slices.Collect(maps.Values(wordSuggestions)), maps.Values(flagSuggestions)) {
+		hints = slices.AppendSeq(hints, maps.Values(table))
+	}
+	for _, meant := range hints {
 		for i, part := range strings.Split(meant, "`") {
 			words := strings.Fields(part)
 			if i%2 == 0 || words[0] != "heartbeat" {
 				continue
 			}
 			if _, err := a.parse(words[1:]); err != nil && words[1] != "keys" { // it needs a subcommand, as it says
-				t.Errorf("%s: %v", typed, err)
+				t.Errorf("%s: %v", meant, err)
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -123,11 +124,20 @@ func addresses(c *cli.Context) []string {
 			all = append(all, "unix:"+socket)
 		} else {
 			for address := range strings.SplitSeq(list, ",") {
-				all = append(all, strings.TrimSpace(address))
+				all = append(all, withLoopback(strings.TrimSpace(address)))
 			}
 		}
 	}
 	return all
+}
+
+// withLoopback completes an address that is only a port, as in :7981 or 7981.
+func withLoopback(address string) string {
+	port := strings.TrimPrefix(address, ":")
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return address
+	}
+	return "127.0.0.1:" + port
 }
 
 // prefersSocket reports whether to try the local agent's socket, which identifies the user, before loopback.

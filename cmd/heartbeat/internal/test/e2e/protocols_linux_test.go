@@ -83,8 +83,6 @@ func TestAdviceOnMistakesInJoining(t *testing.T) {
 
 	out, _ := exec.Command(h.program, "doctor", "--address", n3.api).CombinedOutput()
 	wantIn(t, string(out), "10.9.0.1:7981")
-	out, _ = exec.Command(h.program, "agent", "--seed", "10.9.0.1").CombinedOutput()
-	wantIn(t, string(out), `did you mean "--join"`)
 
 	n3.succeed("join", "10.9.0.1")
 	for _, a := range append(agents, n3) {

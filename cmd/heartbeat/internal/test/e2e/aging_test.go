@@ -1,0 +1,106 @@
+//go:build unix
+
+package e2e
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+
+	"heartbeat/cmd/heartbeat/internal/test/testport"
+)
+
+func TestReplacedWorkersAreOneLine(t *testing.T) {
+	t.Parallel()
+	n1 := newAgent(t, "n1", "LOG_FORMAT=console")
+	seed := "CLUSTER_SEEDS=" + n1.start().Advertise
+	newAgent(t, "n2", seed).start()
+	newAgent(t, "n3", seed).start()
+	for i := range 4 {
+		worker := newAgent(t, fmt.Sprint("w", i+1), seed)
+		worker.start()
+		eventually(t, n1.sees(4, i, 0))
+		worker.signal(syscall.SIGKILL)
+		eventually(t, n1.sees(3, i+1, 0))
+	}
+	const sentence = "4 members have failed at different times, most recently w4"
+	eventually(t, n1.shows("critical  the incident above\n          next: heartbeat force-leave --state failed", "status"))
+	eventually(t, n1.shows("node.ephemeral", "status"))
+	eventually(t, n1.logged(sentence))
+	for _, command := range []string{"status", "partitions"} {
+		out, _, _ := heartbeat(t, nil, command, "--api", n1.api)
+		if strings.Count(out, sentence) != 1 || strings.Contains(out, "may be a partition") {
+			t.Errorf("%s prints:\n%s", command, out)
+		}
+	}
+	if log := n1.output(); strings.Count(log, sentence) != 1 {
+		t.Errorf("the log repeats the incident:\n%s", log)
+	}
+	n1.succeed("force-leave", "--state", "failed")
+	eventually(t, n1.reports())
+}
+
+func TestProbationIsVisible(t *testing.T) {
+	t.Parallel()
+	agents := startCluster(t, 3, "VERDICT_PROBATION=10m", "VERDICT_STALL=2s", "VERDICT_SILENCE=2s")
+	n1, n3 := agents[0], agents[2]
+	for range 2 {
+		eventually(t, n1.sees(3, 0, 0))
+		n3.signal(syscall.SIGSTOP)
+		eventually(t, n1.sees(2, 1, 0))
+		n3.signal(syscall.SIGCONT)
+	}
+	eventually(t, n1.shows("failed (on probation, 9m more)", "members"))
+	eventually(t, n1.shows("n3 is running, but on probation: it is listed as failed for about ", "status"))
+	eventually(t, n1.logged("n3 is running, but on probation", "until"))
+	if out, _, code := heartbeat(t, nil, "status", "--api", n1.api); code != 1 || strings.Contains(out, "is unreachable") {
+		t.Errorf("status exits with %d:\n%s", code, out)
+	}
+}
+
+func TestForceLeaveOfASuspectSaysToWait(t *testing.T) {
+	t.Parallel()
+	agents := startCluster(t, 3, "VERDICT_STALL=1m", "VERDICT_SILENCE=1m")
+	agents[2].signal(syscall.SIGSTOP)
+	defer agents[2].signal(syscall.SIGCONT)
+	eventually(t, agents[0].shows("n3", "members", "--status", "suspect"))
+	_, errs, _ := heartbeat(t, nil, "force-leave", "n3", "--api", agents[0].api)
+	wantIn(t, errs, "wait for the verdict")
+}
+
+func TestStatusOmitsInstancesThatLeft(t *testing.T) {
+	t.Parallel()
+	agents := startCluster(t, 2)
+	agents[0].succeed("beat", "web", "--every", "1h")
+	agents[1].succeed("beat", "web", "--every", "1h", "--fail")
+	eventually(t, agents[0].shows("web 1/2 healthy", "status"))
+	if err := agents[1].stop(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, agents[0].shows("web 1/1 healthy", "status"))
+}
+
+func TestSecondAgentGetsAWholeCommand(t *testing.T) {
+	t.Parallel()
+	// The suggested ports are not reserved, so they are on an address that no other test uses.
+	host := "127.0.0.1"
+	if runtime.GOOS == "linux" {
+		host = "127.1.79.46"
+	}
+	flags := []string{"--bind", fmt.Sprintf("%s:%d", host, testport.Reserve(t, host)), "--tag", "zone=a"}
+	first := newAgent(t, "laptop")
+	flags = append(flags, "--api", first.api, "--data-dir", first.home)
+	first.run(flags...)
+	eventually(t, first.sees(1, 0, 0))
+	for n := 2; n <= 3; n++ {
+		_, errs, code := heartbeat(t, nil, append([]string{"agent", "--name", "laptop"}, flags...)...)
+		_, command, found := strings.Cut(errs, "\n  heartbeat agent ")
+		if code != 2 || !found {
+			t.Fatalf("exit code %d: %s", code, errs)
+		}
+		newAgent(t, "next").run(strings.Fields(command)...)
+		eventually(t, first.shows(fmt.Sprint("laptop-", n), "members", "--tag", "zone=a", "--alive"))
+	}
+}
