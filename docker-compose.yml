@@ -1,6 +1,7 @@
 # A cluster of five nodes, n1 to n5, for Compose 1.29 and later. docs/simulate/compose.md lists the HB_* variables.
 #
-#   docker compose up -d                    build the image and start the cluster; --scale node=3 adds three nodes
+#   docker compose up -d n1 n2 n3 n4 n5     build the image and start the cluster
+#   docker compose up -d --scale node=3 node          add three nodes
 #   docker compose run --rm fault partition n1,n2 n4,n5 --for 10m --detach
 #   docker compose exec n1 heartbeat members          n4 and n5 are alive (via n3)
 #   docker compose run --rm fault partition n1,n2 n3,n4,n5 --for 5m --detach
@@ -45,7 +46,7 @@ x-client: &client
   environment: {HEARTBEAT_ADDRESS: "n1:7980,n2:7980,n3:7980,n4:7980,n5:7980", HEARTBEAT_TOKEN_FILE: /keys/token}
 
 # A sidecar owns a simulated node's network and PID namespaces, and injects the faults. "control" is its own address.
-# It has no profile, because Compose 1.29 rejects an indirect dependency that has one. Without a scenario it is idle.
+# It has no profile, because Compose 1.29 rejects an indirect dependency that has one. So `up` without names starts it.
 x-net: &net
   <<: *confined
   command: [fault-agent]

@@ -221,7 +221,7 @@ func TestCompose(t *testing.T) {
 			p.down()
 			p.must(time.Minute, "docker", "rmi", "--force", p.name)
 		})
-		p.must(10*time.Minute, p.with("up", "-d")...)
+		p.must(10*time.Minute, p.with("up", "-d", "n1", "n2", "n3", "n4", "n5")...)
 		p.down()
 		projects[name] = p
 	}
@@ -264,9 +264,8 @@ func testReadmePartition(t *testing.T, p *project) {
 	p.must(3*time.Minute, up...)
 	running := strings.Fields(p.must(time.Minute, "docker", "ps", "-q", "--filter", "label=com.docker.compose.project="+p.name))
 	details := p.must(time.Minute, append([]string{"docker", "inspect"}, running...)...)
-	commands := p.must(time.Minute, append([]string{"docker", "inspect", "-f", "{{.Args}}"}, running...)...)
-	if len(running)-strings.Count(commands, "[fault-agent]") != 5 || strings.Contains(details, "docker.sock") {
-		t.Fatalf("want five agents, and no container with the Docker socket:\n%s", details)
+	if len(running) != 5 || strings.Contains(details, "docker.sock") {
+		t.Fatalf("want only the five agents, and no container with the Docker socket:\n%s", details)
 	}
 	for id := range strings.FieldsSeq(p.must(time.Minute, p.with("ps", "-q", "n1", "n2", "n3", "n4", "n5")...)) {
 		p.prints("n1\nn2\nn3\nn4\nn5\n", 0, "docker", "exec", id, "heartbeat", "members", "--format", "names")
@@ -353,7 +352,7 @@ func testComposeLifecycle(t *testing.T, p *project) {
 	p.must(2*time.Minute, p.with("stop", "n5")...)
 	become("n5", "left", 1, 2, 3, 4)
 
-	p.must(3*time.Minute, p.with("up", "-d", "--scale", "node=2")...)
+	p.must(3*time.Minute, p.with("up", "-d", "--scale", "node=2", "node")...)
 	added := strings.Fields(p.container("node"))
 	if len(added) != 2 {
 		t.Fatalf("the scaled service has the containers %v", added)
