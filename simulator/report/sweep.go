@@ -222,5 +222,6 @@ func gridExpectations(points []result.Arm) []check {
 		return missed
 	}
 	failing := slices.DeleteFunc(slices.Clone(points), func(p result.Arm) bool { return p.Result.Holds() })
-	return []check{{Expected: many(len(missed), "expectation"), Text: fmt.Sprintf("not all hold at %d of %d points", len(failing), len(points))}}
+	text := fmt.Sprintf("some are missed at %d of %d points", len(failing), len(points))
+	return []check{{Expected: "the scenario's own expectations", Text: text}}
 }

@@ -29,7 +29,7 @@ func TerminalComparison(w io.Writer, c *result.Comparison, opts Options) error {
 	s.headline(comparisonBanner(c))
 	s.words(0, &styleWarn, chanceNote(c))
 	s.identityOf(first, about...)
-	s.overview(overviewOf(c), nil)
+	s.overview(overviewOf(c), nil, opts.Details)
 	s.armTimelines(c.Arms)
 	s.arms(c.Arms, missedExpectations(c.Arms), opts)
 	if opts.Details || len(c.FinalViews) > 0 {
@@ -45,7 +45,7 @@ const barWidth = 12
 
 // overview writes a row for each arm, with a bar in one column unless that is nil. Columns that do not fit become text
 // below the table, first those that do not vary.
-func (s *sheet) overview(o *overview, bar *armColumn) {
+func (s *sheet) overview(o *overview, bar *armColumn, details bool) {
 	columns := o.all()
 	var moved []armColumn
 	fits := func() bool {
@@ -61,7 +61,14 @@ func (s *sheet) overview(o *overview, bar *armColumn) {
 	}
 	s.line()
 	s.table(o.table(columns, bar))
+	shown := overview{arms: o.arms, columns: slices.Clone(o.columns)}
 	for _, c := range moved {
+		// A time that covers only some of the suspicions is not worth several lines.
+		partial := c.title == disseminationTitle && slices.ContainsFunc(c.readings, c.qualifies)
+		if partial && !details {
+			shown.columns = slices.DeleteFunc(shown.columns, func(other armColumn) bool { return other.title == c.title })
+			continue
+		}
 		var cells []string
 		for _, r := range c.readings {
 			cells = append(cells, r.cell())
@@ -71,7 +78,7 @@ func (s *sheet) overview(o *overview, bar *armColumn) {
 		}
 	}
 	s.words(2, nil, similarText(moved))
-	for _, note := range o.notes() {
+	for _, note := range shown.notes() {
 		s.words(0, &styleDim, note)
 	}
 }
@@ -232,7 +239,7 @@ func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 	expectations := missedExpectations(sw.Points)
 	switch {
 	case !twoWay:
-		s.overview(o, o.main())
+		s.overview(o, o.main(), opts.Details)
 	case opts.Details:
 		s.line()
 		s.table(o.table(o.all(), nil))
