@@ -50,7 +50,6 @@ func suspicionsText(r *result.Result) string {
 	}
 	p := phrases{"suspected " + many(d.Suspicions, "time")}
 	p.add(d.Refuted > 0, ", %s refuted", count(d.Refuted))
-	p.add(d.Failed > 0, ", %s failed", count(d.Failed))
 	after, reached := median("dissemination")(r)
 	p.add(reached, "; all know after %s%s", briefSpan(after), reachedAll(r))
 	p.add(len(d.Times) > 1, " (median)")

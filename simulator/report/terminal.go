@@ -41,12 +41,13 @@ func Terminal(w io.Writer, r *result.Result, opts Options) error {
 	s.identity(r, opts.Details)
 	s.timeline(r)
 	s.faults(r, opts.Details)
-	s.words(0, nil, suspicionsText(r))
 	s.sessions(r.Runs)
-	if len(r.Checks) > 0 {
+	if text := suspicionsText(r); text != "" {
+		s.words(0, &styleDim, text)
+	} else if len(r.Checks) > 0 {
 		s.line()
-		s.checks(r)
 	}
+	s.checks(r)
 	s.brokenRuns("aborted: ", r)
 	s.next(r, opts)
 	if !opts.Details {

@@ -18,7 +18,7 @@ async function pollLinks() {
 // A simulation has no status report to show the latter.
 const relay = x => (x.m.via ? 'via ' + short(x.m.via) : '');
 async function pollRelays() {
-  if (!document.hidden && (simulated || linkFault() || [...members.values()].some(relay))) await snapshot().catch(() => {});
+  if (!document.hidden && ((simulated && snapshotAt) || linkFault() || [...members.values()].some(relay))) await snapshot().catch(() => {});
   if (!closed) setTimeout(pollRelays, Math.max(simulated ? 500 : 2000, members.size * 30));
 }
 $('links-toggle').onclick = () => { linksWanted = !linksShown(); linksAsked = 0; linksReport = null; draw(); };
