@@ -201,14 +201,15 @@ func TestHealingIgnoresDeadNames(t *testing.T) {
 	}
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 		f := newFleet(t, net, 6, noProbation)
-		dead := []membership.Member{f.nodes[1].Self()}
+		var dead []membership.Record
 		for i := range 2000 {
-			dead = append(dead, membership.Member{
-				Name: fmt.Sprint("spot-", i), State: membership.Failed, Since: time.Now().Add(-time.Duration(600+30*i) * time.Second),
+			dead = append(dead, membership.Record{
+				Name: fmt.Sprint("spot-", i), State: membership.Failed, Age: time.Duration(600+30*i) * time.Second, By: "n1",
 				Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 77, byte(i / 250), byte(i%250 + 1)}), 7946),
 			})
 		}
-		<-f.nodes[0].Expect(dead, time.Now())
+		time.Sleep(35 * time.Second)
+		gossip.RestoreRecords(f.nodes[0], dead)
 		time.Sleep(10 * time.Second)
 		for _, n := range f.nodes {
 			n.SetSeeds(nil)
@@ -221,7 +222,7 @@ func TestHealingIgnoresDeadNames(t *testing.T) {
 			t.Error("want 3s at most")
 		}
 
-		for _, m := range dead[1:] {
+		for _, m := range dead {
 			if err := f.nodes[1].ForceLeave(t.Context(), m.Name, true); err != nil {
 				t.Fatal(err)
 			}

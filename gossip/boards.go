@@ -110,7 +110,7 @@ func (n *Node) Boards() *Boards { return (*Boards)(n.boards.Snapshot()) }
 // for RecallBoard after a restart. It returns nil if the previously saved state is still valid.
 func (n *Node) SaveBoard() []byte { return n.boards.Save(n.services().References()) }
 
-// RecallBoard restores the state that SaveBoard returned in an earlier run of this node. Call it after Expect and
+// RecallBoard restores the state that SaveBoard returned in an earlier run of this node. Call it after Resume and
 // before Post. Boards
 // shows the restored entries as Old until this run posts its own, for at most 5 s, so that a service can resume from
 // its last state. Without it, the node gets its earlier entries from the member that it joins through. Restored

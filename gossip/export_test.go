@@ -1,3 +1,25 @@
 package gossip
 
+import (
+	"testing"
+
+	"heartbeat/membership"
+)
+
 var ConfirmMajority = (*Node).confirmMajority
+
+// MustResume is Resume for a checkpoint that is known to be good.
+func MustResume(t *testing.T, n *Node, checkpoint []byte) []membership.Member {
+	t.Helper()
+	members, err := n.Resume(checkpoint, ResumeOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return members
+}
+
+// RestoreRecords gives the cluster records of members that never ran.
+func RestoreRecords(n *Node, records []membership.Record) {
+	n.joins.Restore(records)
+	<-n.joins.ShareRecords()
+}

@@ -36,7 +36,7 @@ func TestRestartDoesNotEndAnIncident(t *testing.T) {
 			t.Fatalf("the loss of three hosts has the events %q", got)
 		}
 		store := slices.IndexFunc(before.Stores(), func(s Store) bool { return s.Name == "incidents" })
-		saved, members := before.Stores()[store].Save(), before.View().Members()
+		saved, checkpoint := before.Stores()[store].Save(), before.Checkpoint()
 		kill(1)
 
 		endpoint, err := c.network.Listen(1, netip.MustParseAddrPort("10.0.0.2:7946"))
@@ -47,7 +47,7 @@ func TestRestartDoesNotEndAnIncident(t *testing.T) {
 		c.filter(func(from, to int, _ fabric.Proto) fabric.Link { return fabric.Link{Cut: from == 1 || to == 1} })
 		after := start(t, cfg)
 		c.must(after.Stores()[store].Restore(saved))
-		after.Expect(members, time.Now())
+		MustResume(t, after, checkpoint)
 		got := states(after, 15*time.Second)
 		c.filter(func(int, int, fabric.Proto) fabric.Link { return fabric.Link{} })
 		_, err = after.Join(t.Context(), seedOf(c.nodes[0]))

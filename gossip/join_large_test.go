@@ -1,6 +1,8 @@
 package gossip_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -42,8 +44,9 @@ func TestNewcomerDoesNotGossipALargeListBack(t *testing.T) {
 func TestRestartSkipsSavedMembersThatItLists(t *testing.T) {
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 		r := newRestarts(t, net, 20, 0)
+		saved := slices.DeleteFunc(r.all[19].View().Members(), func(m membership.Member) bool { return m.Local })
 		r.stop(19)
-		n, saved := r.start("n20", hostAddr(19), false), r.saved[19].members
+		n := r.start("n20", hostAddr(19), false)
 		r.nodes = append(r.nodes, n)
 		if result, err := n.Rejoin(t.Context(), nil, saved, nil); err != nil || len(result.Joined) != 1 {
 			t.Errorf("it has exchanged state with %v: %v", result.Joined, err)
@@ -76,4 +79,28 @@ func TestTargetsAreTriedInOrder(t *testing.T) {
 			t.Errorf("joining took %v: the live seed waited for the slot of a later one", took)
 		}
 	})
+}
+
+// Above eight members, a newcomer compares digests before it asks for the list.
+func TestFullClusterRefusesEveryJoin(t *testing.T) {
+	for _, size := range []int{3, 12} {
+		for _, firstTry := range []time.Duration{time.Millisecond, 100 * time.Millisecond, time.Second, time.Minute} {
+			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+				f := newFleet(t, net, size, func(c *gossip.Config) { c.MaxMembers = size })
+				f.converge()
+				f.edit = nil
+				n := f.start("late", "10.0.1.1:7946", false)
+				defer n.Close()
+				ctx, cancel := context.WithTimeout(t.Context(), firstTry)
+				defer cancel()
+				_, first := n.Join(ctx, []string{fleetSeed})
+				time.Sleep(50 * time.Millisecond) // for the exchange that was under way
+				serves := n.JoinState().Serves
+				_, second := n.Join(t.Context(), []string{fleetSeed})
+				if first == nil || serves || !errors.Is(second, gossip.ErrNotAdmitted) {
+					t.Errorf("%d members, a first try of %v: %v; serves: %v; second try: %v", size, firstTry, first, serves, second)
+				}
+			})
+		}
+	}
 }

@@ -148,6 +148,7 @@ func (n *Node) buildComponents(ownPort bool) {
 		Resolver: cfg.Resolver, Sockets: n.sockets, OwnPort: ownPort, Renaming: cfg.renaming(),
 		Yield: n.yieldName, Replaced: n.replacedBy, ViewIsCurrent: n.viewIsCurrent,
 		AdvertiseReadmission: n.advertiseReadmission, AwaitsReadmission: n.AwaitsReadmission,
+		Cluster: cfg.Cluster, AcceptsCluster: cfg.AcceptsCluster, Journal: n.Journal,
 	})
 	monitor := links.Component(h, links.Config{
 		Pauses: h.Pauses(), Health: h.LocalHealth,

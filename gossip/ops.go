@@ -42,10 +42,12 @@ func (n *Node) Leave(ctx context.Context) error {
 		return err
 	}
 	defer n.detector.End()
+	n.PrepareLeave()
 	ctx, cancel := context.WithTimeout(ctx, timeoutOf(ctx))
 	defer cancel()
 	flushing, stop := context.WithTimeout(ctx, timeoutOf(ctx)/2) // the rest is for the announcement
 	stranded := n.sessions().Leave(flushing, ErrLeft)
+	n.joins.PassOnWait(flushing)
 	stop()
 	others := n.confidants()
 	defer n.awaitOtherLeaves(ctx, n.View())

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -25,27 +26,39 @@ type restarts struct {
 	all   []*gossip.Node // by host; nil while it is stopped
 	saved []savedRun
 	steps []string
-	// withLeaves adds the call of ExpectLeaves, which programs written for 0.7.0 lack.
-	withLeaves bool
+	seeds []string
+	// sessionDir has the session stores, if it is set.
+	sessionDir string
+	// deprecatedLeave replaces Leave and Checkpoint, and its result replaces Resume.
+	deprecatedLeave func(*gossip.Node) func(*gossip.Node) []membership.Member
 }
 
 type savedRun struct {
-	members []membership.Member
-	stable  []uint32
-	unaware []string
-	leaves  map[string]time.Duration
-	board   []byte
-	at      time.Time
+	checkpoint, board []byte
+	deprecatedResume  func(*gossip.Node) []membership.Member
 }
 
 func newRestarts(t *testing.T, net *gossiptest.Network, size int, age time.Duration) *restarts {
-	f := newFleet(t, net, size, nil)
-	f.converge()
-	time.Sleep(age)
-	return &restarts{fleet: f, all: slices.Clone(f.nodes), saved: make([]savedRun, size)}
+	return newRestartsWith(t, net, size, age, nil)
 }
 
-func hostAddr(i int) string { return fmt.Sprintf("10.0.0.%d:7946", i+1) }
+func newRestartsWith(t *testing.T, net *gossiptest.Network, size int, age time.Duration, edit func(*gossip.Config),
+) *restarts {
+	f := newFleet(t, net, size, edit)
+	f.converge()
+	time.Sleep(age)
+	return restartsOf(f)
+}
+
+func restartsOf(f *fleet) *restarts {
+	r := &restarts{fleet: f, all: slices.Clone(f.nodes), saved: make([]savedRun, len(f.nodes))}
+	for i := range r.all {
+		r.seeds = append(r.seeds, hostAddr(i))
+	}
+	return r
+}
+
+func hostAddr(i int) string { return fmt.Sprintf("10.0.%d.%d:7946", i/250, i%250+1) }
 
 func (r *restarts) note(format string, args ...any) {
 	r.steps = append(r.steps, fmt.Sprintf(format, args...))
@@ -59,54 +72,52 @@ func (r *restarts) stop(hosts ...int) {
 }
 
 func (r *restarts) leave(i int) {
-	n, before := r.all[i], r.saved[i]
-	now := savedRun{stable: n.StableView(), board: n.SaveBoard(), at: time.Now()}
-	for m := range n.View().All() {
-		if !m.Local {
-			now.members = append(now.members, m)
-		}
-		if m.State == membership.Failed {
-			now.unaware = append(now.unaware, m.Name)
-		}
+	n := r.all[i]
+	saved := savedRun{board: n.SaveBoard()}
+	if r.deprecatedLeave != nil {
+		saved.deprecatedResume = r.deprecatedLeave(n)
+	} else {
+		_ = n.Leave(r.t.Context()) // nobody confirms it at a node that is cut off
+		saved.checkpoint = n.Checkpoint()
 	}
-	for _, m := range before.members {
-		if _, listed := n.View().Member(m.Name); !listed {
-			now.members = append(now.members, m)
-		}
-	}
-	if n.AwaitsReadmission() {
-		now.unaware = before.unaware
-	}
-	view := n.View()
-	_ = n.Leave(r.t.Context()) // nobody confirms it at a node that is cut off
-	now.leaves = gossip.LeavesAround(view, n.View())
 	n.Close()
-	r.all[i], r.saved[i] = nil, now
+	r.all[i], r.saved[i] = nil, saved
+}
+
+func (r *restarts) crash(hosts ...int) {
+	r.note("crash %v", hosts)
+	for _, i := range hosts {
+		r.saved[i] = savedRun{checkpoint: r.all[i].Checkpoint(), board: r.all[i].SaveBoard()}
+		r.net.Host(hostAddr(i)).PowerOff()
+	}
+	for _, i := range hosts {
+		r.all[i].Close()
+		r.all[i] = nil
+	}
 }
 
 func (r *restarts) run(hosts ...int) {
 	for _, i := range hosts {
 		r.note("start n%d", i+1)
 		n, saved := r.start(fmt.Sprint("n", i+1), hostAddr(i), false), r.saved[i]
-		n.Expect(saved.members, saved.at)
-		n.ExpectStableView(saved.stable)
-		if r.withLeaves {
-			n.ExpectLeaves(saved.leaves)
+		r.all[i], r.nodes = n, append(r.nodes, n)
+		members := gossip.MustResume(r.t, n, saved.checkpoint)
+		if saved.deprecatedResume != nil {
+			members = saved.deprecatedResume(n)
 		}
-		n.ExpectReadmission(saved.unaware)
 		if saved.board != nil {
 			if err := n.RecallBoard(saved.board); err != nil {
 				r.t.Fatal(err)
 			}
 		}
-		r.all[i], r.nodes = n, append(r.nodes, n)
-		var seeds []string
-		for j := range r.all {
-			seeds = append(seeds, hostAddr(j))
+		if r.sessionDir != "" {
+			if err := n.OpenSessionStore(filepath.Join(r.sessionDir, n.Self().Name)); err != nil {
+				r.t.Fatal(err)
+			}
 		}
 		go func() {
-			_, _ = n.Rejoin(context.Background(), seeds, saved.members, nil) // it ends with the node
-			n.SetSeeds(seeds)
+			_, _ = n.Rejoin(context.Background(), r.seeds, members, nil) // it ends with the node
+			n.SetSeeds(r.seeds)
 		}()
 	}
 }
@@ -160,125 +171,131 @@ func (r *restarts) wantDeciding(want ...int) {
 	}
 }
 
+// settled is the age of a cluster whose members are all in the stable view.
+const settled = time.Minute
+
+type restartCase struct {
+	name string
+	size int
+	age  time.Duration
+	run  func(*restarts)
+}
+
+var partialStops = []restartCase{
+	{"three of five return beyond a partition", 5, settled, func(r *restarts) {
+		r.stop(2, 3, 4)
+		r.cut(2, 3, 4)
+		r.run(2, 3, 4)
+		r.wantDeciding(0, 1)
+		r.net.Heal()
+		r.awaitDeciding(40*time.Second, 0, 1, 2, 3, 4)
+	}},
+	{"the same in a young cluster", 5, 0, func(r *restarts) {
+		r.stop(2, 3, 4)
+		r.cut(2, 3, 4)
+		r.run(2, 3, 4)
+		r.wantDeciding(0, 1)
+	}},
+	{"one stays in a young cluster", 3, 0, func(r *restarts) {
+		r.stop(2, 1)
+		r.cut(0)
+		r.run(1, 2)
+		r.wantDeciding(0)
+	}},
+	{"two join a stayer that has not noticed the partition", 5, settled, func(r *restarts) {
+		r.stop(3, 4)
+		r.cut(0, 3, 4)
+		r.run(3, 4)
+		r.wantDeciding(1, 2)
+	}},
+	{"two join a side that has missed their leave", 7, settled, func(r *restarts) {
+		r.cut(5, 6)
+		time.Sleep(time.Minute)
+		r.stop(3, 4)
+		r.net.Heal()
+		r.cut(3, 4, 5, 6)
+		r.run(3, 4)
+		r.wantDeciding(0, 1, 2)
+	}},
+	{"the only stayer has returned since the first stop", 3, settled, func(r *restarts) {
+		r.stop(2, 0)
+		r.run(2)
+		time.Sleep(20 * time.Second)
+		r.stop(1)
+		r.cut(2)
+		r.run(0, 1)
+		r.wantDeciding(2)
+	}},
+	{"one of them remembers an earlier leave of the stayer", 3, settled, func(r *restarts) {
+		r.stop(2, 1)
+		time.Sleep(20 * time.Second)
+		r.run(2)
+		time.Sleep(20 * time.Second)
+		r.stop(0)
+		r.cut(2)
+		r.run(1)
+		time.Sleep(5 * time.Second)
+		r.run(0)
+		r.wantDeciding(2)
+	}},
+	{"it breaks no tie in a young cluster", 5, 10 * time.Second, func(r *restarts) {
+		r.stop(4)
+		time.Sleep(time.Second)
+		r.cut(0, 1)
+		r.run(4)
+		time.Sleep(time.Minute)
+		r.awaitDeciding(0, 0, 1)
+	}},
+	{"a second restart is no readmission", 5, settled, func(r *restarts) {
+		r.stop(2, 3, 4)
+		r.cut(2, 3, 4)
+		r.run(2, 3, 4)
+		time.Sleep(time.Minute)
+		r.stop(2, 3, 4)
+		r.run(2, 3, 4)
+		r.wantDeciding(0, 1)
+	}},
+	{"force-leave ends the wait", 3, settled, func(r *restarts) {
+		r.stop(0, 1)
+		r.cut(2)
+		r.run(0, 1)
+		r.wantDeciding(2)
+		survey, err := r.all[0].Component(status.Name).(*status.Reporter).Survey(r.t.Context())
+		explains := func(f status.Finding) bool { return f.Code == "readmission_pending" }
+		if err != nil || !slices.ContainsFunc(survey.Findings, explains) {
+			r.t.Errorf("the status does not name the wait: %+v, %v", survey, err)
+		}
+		if err := r.all[0].ForceLeave(r.t.Context(), "n3", false); err != nil {
+			r.t.Fatal(err)
+		}
+		r.awaitDeciding(10*time.Second, 0, 1, 2)
+	}},
+	{"a rolling restart keeps the majority", 3, settled, func(r *restarts) {
+		for i := range 2 {
+			r.stop(i)
+			r.run(i)
+			r.awaitDeciding(3*time.Second, 0, 1, 2)
+		}
+		r.cut(2)
+		r.wantDeciding(0, 1)
+	}},
+	{"one of three dies while another is stopped", 3, settled, func(r *restarts) {
+		r.stop(2)
+		r.cut(0)
+		r.run(2)
+		r.wantDeciding(1, 2)
+	}},
+	{"all restart beside a host that is long dead", 4, settled, func(r *restarts) {
+		r.cut(0)
+		time.Sleep(time.Minute)
+		r.stop(1, 2, 3)
+		r.run(1, 2, 3)
+		r.wantDeciding(1, 2, 3)
+	}},
+}
+
 func TestStoppedMembersCountOnlyOnceReadmitted(t *testing.T) {
-	const settled = time.Minute
-	for _, c := range []struct {
-		name string
-		size int
-		age  time.Duration
-		run  func(*restarts)
-	}{
-		{"three of five return beyond a partition", 5, settled, func(r *restarts) {
-			r.stop(2, 3, 4)
-			r.cut(2, 3, 4)
-			r.run(2, 3, 4)
-			r.wantDeciding(0, 1)
-			r.net.Heal()
-			r.awaitDeciding(40*time.Second, 0, 1, 2, 3, 4)
-		}},
-		{"the same in a young cluster", 5, 0, func(r *restarts) {
-			r.stop(2, 3, 4)
-			r.cut(2, 3, 4)
-			r.run(2, 3, 4)
-			r.wantDeciding(0, 1)
-		}},
-		{"one stays in a young cluster", 3, 0, func(r *restarts) {
-			r.stop(2, 1)
-			r.cut(0)
-			r.run(1, 2)
-			r.wantDeciding(0)
-		}},
-		{"two join a stayer that has not noticed the partition", 5, settled, func(r *restarts) {
-			r.stop(3, 4)
-			r.cut(0, 3, 4)
-			r.run(3, 4)
-			r.wantDeciding(1, 2)
-		}},
-		{"two join a side that has missed their leave", 7, settled, func(r *restarts) {
-			r.cut(5, 6)
-			time.Sleep(time.Minute)
-			r.stop(3, 4)
-			r.net.Heal()
-			r.cut(3, 4, 5, 6)
-			r.run(3, 4)
-			r.wantDeciding(0, 1, 2)
-		}},
-		{"the only stayer has returned since the first stop", 3, settled, func(r *restarts) {
-			r.stop(2, 0)
-			r.run(2)
-			time.Sleep(20 * time.Second)
-			r.stop(1)
-			r.cut(2)
-			r.run(0, 1)
-			r.wantDeciding(2)
-		}},
-		{"one of them remembers an earlier leave of the stayer", 3, settled, func(r *restarts) {
-			r.stop(2, 1)
-			time.Sleep(20 * time.Second)
-			r.run(2)
-			time.Sleep(20 * time.Second)
-			r.stop(0)
-			r.cut(2)
-			r.run(1)
-			time.Sleep(5 * time.Second)
-			r.run(0)
-			r.wantDeciding(2)
-		}},
-		{"it breaks no tie in a young cluster", 5, 10 * time.Second, func(r *restarts) {
-			r.stop(4)
-			time.Sleep(time.Second)
-			r.cut(0, 1)
-			r.run(4)
-			time.Sleep(time.Minute)
-			r.awaitDeciding(0, 0, 1)
-		}},
-		{"a second restart is no readmission", 5, settled, func(r *restarts) {
-			r.stop(2, 3, 4)
-			r.cut(2, 3, 4)
-			r.run(2, 3, 4)
-			time.Sleep(time.Minute)
-			r.stop(2, 3, 4)
-			r.run(2, 3, 4)
-			r.wantDeciding(0, 1)
-		}},
-		{"force-leave ends the wait", 3, settled, func(r *restarts) {
-			r.stop(0, 1)
-			r.cut(2)
-			r.run(0, 1)
-			r.wantDeciding(2)
-			survey, err := r.all[0].Component(status.Name).(*status.Reporter).Survey(r.t.Context())
-			explains := func(f status.Finding) bool { return f.Code == "readmission_pending" }
-			if err != nil || !slices.ContainsFunc(survey.Findings, explains) {
-				r.t.Errorf("the status does not name the wait: %+v, %v", survey, err)
-			}
-			if err := r.all[0].ForceLeave(r.t.Context(), "n3", false); err != nil {
-				r.t.Fatal(err)
-			}
-			r.awaitDeciding(10*time.Second, 0, 1, 2)
-		}},
-		{"a rolling restart keeps the majority", 3, settled, func(r *restarts) {
-			for i := range 2 {
-				r.stop(i)
-				r.run(i)
-				r.awaitDeciding(3*time.Second, 0, 1, 2)
-			}
-			r.cut(2)
-			r.wantDeciding(0, 1)
-		}},
-		{"one of three dies while another is stopped", 3, settled, func(r *restarts) {
-			r.stop(2)
-			r.cut(0)
-			r.run(2)
-			r.wantDeciding(1, 2)
-		}},
-		{"all restart beside a host that is long dead", 4, settled, func(r *restarts) {
-			r.cut(0)
-			time.Sleep(time.Minute)
-			r.stop(1, 2, 3)
-			r.run(1, 2, 3)
-			r.wantDeciding(1, 2, 3)
-		}},
-	} {
+	for _, c := range partialStops {
 		t.Run(c.name, func(t *testing.T) {
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) { c.run(newRestarts(t, net, c.size, c.age)) })
 		})
@@ -316,7 +333,10 @@ func TestOneMajorityInAnyOrderOfRestarts(t *testing.T) {
 	for seed := range uint64(*restartOrders) {
 		gossiptest.Run(t, seed+1, func(t *testing.T, net *gossiptest.Network) {
 			rng := rand.New(rand.NewPCG(seed, 0))
-			r := newRestarts(t, net, 3+rng.IntN(4), 40*time.Second)
+			age := []time.Duration{40 * time.Second, 21 * time.Minute}[seed%2] // the second outlasts every record
+			r := newRestartsWith(t, net, 3+rng.IntN(4), age, func(c *gossip.Config) {
+				c.ForgetFailed, c.ForgetLeft = 20*time.Minute, 20*time.Minute
+			})
 			side := rng.Perm(len(r.all))[:1+rng.IntN(len(r.all)-1)]
 			const steps = 10
 			cutAt := rng.IntN(steps)
@@ -396,7 +416,6 @@ func TestLaterOfTwoMembersReturnsAlone(t *testing.T) {
 			t.Run(fmt.Sprintf("n%d stops %v later", later+1, gap), func(t *testing.T) {
 				gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 					r := newRestarts(t, net, 2, time.Minute)
-					r.withLeaves = true
 					var stopping sync.WaitGroup
 					stopping.Go(func() { r.leave(1 - later) })
 					time.Sleep(gap)
@@ -407,7 +426,7 @@ func TestLaterOfTwoMembersReturnsAlone(t *testing.T) {
 					time.Sleep(time.Minute)
 					got := r.deciding()
 					if len(got) > 1 || gap >= 300*time.Millisecond && !slices.Equal(got, []int{later}) {
-						t.Errorf("hosts %v decide after the leaves %v and %v", got, r.saved[0].leaves, r.saved[1].leaves)
+						t.Errorf("hosts %v decide with the checkpoints\n%s%s", got, r.saved[0].checkpoint, r.saved[1].checkpoint)
 					}
 				})
 			})
@@ -421,7 +440,6 @@ func TestLastOfALoopOfStopsReturnsAlone(t *testing.T) {
 		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 				r := newRestarts(t, net, size, time.Minute)
-				r.withLeaves = true
 				hosts := []int{0, 1, 2, 3, 4, 5}[:size]
 				r.stop(hosts...)
 				r.cut(size - 1)

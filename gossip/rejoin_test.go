@@ -88,14 +88,14 @@ func TestRestartedCloneYieldsToTheOwner(t *testing.T) {
 			t.Fatalf("the clone's join gave %v", err)
 		}
 		time.Sleep(time.Second)
-		history := clone.JoinHistory()
+		saved := clone.Checkpoint()
 		clone.Close()
 		f.powerOff(2)
 		time.Sleep(time.Minute)
-		join := func(addr string, history gossip.JoinHistory) *gossip.Node {
+		join := func(addr string, checkpoint []byte) *gossip.Node {
 			n := f.start("n3", addr, false)
 			f.nodes = append(f.nodes, n)
-			n.ExpectJoinHistory(history)
+			gossip.MustResume(t, n, checkpoint)
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			if _, err := n.JoinUntil(ctx, []string{fleetSeed}, nil); err != nil {
@@ -104,8 +104,8 @@ func TestRestartedCloneYieldsToTheOwner(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			return n
 		}
-		clone = join("10.0.1.1:7946", history)
-		owner := join("10.0.0.3:7946", gossip.JoinHistory{})
+		clone = join("10.0.1.1:7946", saved)
+		owner := join("10.0.0.3:7946", nil)
 		if m, _ := f.nodes[0].View().Member("n3"); m.State != membership.Alive || m.Addr != owner.Self().Addr {
 			t.Errorf("n3 is %v at %v", m.State, m.Addr)
 		}

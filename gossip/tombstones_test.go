@@ -193,15 +193,12 @@ func (f *fleet) join(n *gossip.Node) {
 // restartFirst restarts the first nodes at once, with the state that an agent saves.
 func (f *fleet) restartFirst(count int) {
 	for i, old := range f.nodes[:count] {
-		members := slices.DeleteFunc(slices.Collect(old.View().All()), func(m membership.Member) bool { return m.Local })
-		self, stable, departures := old.Self(), old.StableView(), old.Departures()
+		self, checkpoint := old.Self(), old.Checkpoint()
 		f.host(i).PowerOff()
 		old.Close()
 		defer func() {
 			f.nodes[i] = f.start(self.Name, self.Addr.String(), false)
-			f.nodes[i].Expect(members, time.Now())
-			f.nodes[i].ExpectStableView(stable)
-			f.nodes[i].ExpectDepartures(departures)
+			gossip.MustResume(f.t, f.nodes[i], checkpoint)
 		}()
 	}
 }

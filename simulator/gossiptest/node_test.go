@@ -55,6 +55,12 @@ func (c *nodes) post(i int, name string) {
 	c.must(c.node[i].PostService(gossip.Service{Name: name, Port: 80, State: gossip.ServicePassing}))
 }
 
+func (c *nodes) resume(i int, checkpoint []byte) {
+	c.start(i)
+	_, err := c.node[i].Resume(checkpoint, gossip.ResumeOptions{})
+	c.must(err)
+}
+
 func (c *nodes) powerOff(i int) {
 	c.host(i).PowerOff()
 	_ = c.node[i].Close()
@@ -76,11 +82,9 @@ func TestRestartedNodeListsAFailedMembersServices(t *testing.T) {
 				c := startNodes(t, n)
 				c.powerOff(4)
 				time.Sleep(15 * time.Second)
-				members := c.node[1].View().Members()
 				c.must(c.node[1].Leave(t.Context()))
 				c.must(c.node[1].Close())
-				c.start(1)
-				c.node[1].Expect(members, time.Now())
+				c.resume(1, c.node[1].Checkpoint())
 				rejoin(c)
 				took, ok := n.Await(20*time.Second, func() bool { return !c.node[1].Services().Incomplete() })
 				if web := c.node[1].Services().Of("web"); !ok || len(web) != 1 {
@@ -117,13 +121,12 @@ func TestProblemsCoverMembership(t *testing.T) {
 				t.Errorf("n%d has %v, want %s", i, c.node[i].Problems(), code)
 			}
 		}
-		members := c.node[1].View().Members()
+		checkpoint := c.node[1].Checkpoint()
 		n.Partition(c.host(1))
 		await(0, "member_failed", "n1")
 		await(1, "partitioned", "")
 		c.powerOff(1)
-		c.start(1)
-		c.node[1].Expect(members, time.Now())
+		c.resume(1, checkpoint)
 		await(1, "member_missing", "n0")
 	})
 }

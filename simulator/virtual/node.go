@@ -37,12 +37,13 @@ type node struct {
 	gossip   *gossip.Node // guarded by mu; process, if that is one
 	endpoint *life        // guarded by mu; the newest one
 	servers  servers      // beside it; used by whoever starts and stops the node
-	saved    saved        // its machine's; used by whoever starts and stops the node
 	leads    leads        // guarded by mu; of the newest life
 	disk     disk         // its machine's; used by the newest life that votes
 	served   lifeAPI      // guarded by mu; of the last life that was asked for something
 	ended    engine.Load  // guarded by mu; the traffic of earlier lives
 	cancel   context.CancelFunc
+	// checkpoint is from the end of the last life; guarded by mu.
+	checkpoint []byte
 	// endedByType is the UDP traffic of earlier lives; guarded by mu.
 	endedByType map[string]uint64
 	// clientsGone ends the sessions of those beside it; nil without any.
@@ -85,7 +86,11 @@ func (n *node) start(ctx context.Context) error {
 		_ = g.Close()
 		return err
 	}
-	known := n.saved.restore(g)
+	known, err := g.Resume(n.lastCheckpoint(), gossip.ResumeOptions{})
+	if err != nil {
+		_ = g.Close()
+		return fmt.Errorf("start %s: %w", n.name(), err)
+	}
 	joining, cancel := context.WithCancel(ctx)
 	n.mu.Lock()
 	n.begin(g, endpoint, cancel)
@@ -228,7 +233,10 @@ func (n *node) notes(until time.Time) {
 // closed, or nil when it is stopped already.
 func (n *node) take(leaving bool) (io.Closer, *life) {
 	if g := n.current(); g != nil && n.restarts {
-		n.saved.update(g, leaving)
+		if leaving {
+			g.PrepareLeave()
+		}
+		n.save(g, n.endpoint)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -242,6 +250,23 @@ func (n *node) take(leaving bool) (io.Closer, *life) {
 		addSent(n.endedByType, process)
 	}
 	return process, n.endpoint
+}
+
+// save keeps a checkpoint, as an agent with a data directory does. A start does not wait for the end of a leave, so
+// that life may have been succeeded already.
+func (n *node) save(g *gossip.Node, of *life) {
+	checkpoint := g.Checkpoint()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.endpoint == of {
+		n.checkpoint = checkpoint
+	}
+}
+
+func (n *node) lastCheckpoint() []byte {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.checkpoint
 }
 
 // kill stops the node as SIGKILL does, or as its machine does when that goes off.
@@ -273,10 +298,9 @@ func (n *node) leave() {
 		switch g := g.(type) { // when nobody hears it the oracle sees the consequence
 		case *gossip.Node:
 			n.giveBack(ctx, g)
-			before, counted := g.View(), !g.AwaitsReadmission()
 			_ = g.Leave(ctx)
-			if counted && n.restarts {
-				n.saved.leaves.Store(new(gossip.LeavesAround(before, g.View())))
+			if n.restarts {
+				n.save(g, endpoint)
 			}
 		case *upstream.Node:
 			_ = g.Leave(leaveTimeout)

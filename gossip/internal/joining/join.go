@@ -102,7 +102,8 @@ func (j *Joiner) join(ctx, attempt context.Context, s search) (JoinResult, error
 		return JoinResult{}, errors.New("no seed is given")
 	}
 	_ = j.detector.FollowHost() // the network may have come up since; Info.AddressProblem reports a failure
-	newcomer, confirms := j.detector.Held() == 1 || j.refusal() != nil, false
+	newcomer := j.detector.Held() == 1 || j.State().Phase != Member
+	confirms := false
 	s.answered = func() {
 		if newcomer {
 			confirms = true
@@ -127,6 +128,10 @@ func (j *Joiner) join(ctx, attempt context.Context, s search) (JoinResult, error
 		j.detector.AddSeeds(slices.DeleteFunc(slices.Clone(s.seeds), invalid))
 		if len(result.Joined) > 0 && newcomer {
 			if err := j.confirmJoin(ctx, result.Joined); err != nil {
+				if !refusedByCluster(err) { // the caller has given up, which does not make this node a member
+					confirms = false
+					j.detector.Go(func(ctx context.Context) { j.confirmUnattended(ctx, result.Joined) })
+				}
 				return JoinResult{Failed: result.Failed}, err
 			}
 		}

@@ -19,7 +19,7 @@ import (
 
 // Config has the node's settings of the same names, and its callbacks.
 type Config struct {
-	Name, Bind, Advertise                      string
+	Name, Cluster, Bind, Advertise             string
 	DefaultPort, MaxMembers                    int
 	ProbeInterval, ProbeTimeout, StreamTimeout time.Duration
 	GossipInterval, ForgetFailed, ForgetLeft   time.Duration
@@ -35,6 +35,8 @@ type Config struct {
 	Replaced                         func(successor netip.AddrPort)
 	AdvertiseReadmission             func(membership.Readmission)
 	AwaitsReadmission, ViewIsCurrent func() bool
+	AcceptsCluster                   func(name string) bool
+	Journal                          func(member string) []membership.Entry
 }
 
 // Joiner runs a node's joins. It is safe for concurrent use.
@@ -49,10 +51,12 @@ type Joiner struct {
 	metSelf     atomic.Uint64               // state exchanges with this node itself
 	byOperator  atomic.Int32                // joins in progress that began with other members in the view
 	ownPort     atomic.Bool                 // a seed without a port means this node's port, not the default one
-	sought      atomic.Pointer[[]uint32]    // nil if the node has tried no saved members
-	expected    atomic.Pointer[lastRun]     // nil without Expect
+	expected    atomic.Pointer[lastRun]     // nil without members of a last run
 	missedSeeds atomic.Pointer[[]string]    // see noteMissedSeeds
 	lastJoins   atomic.Pointer[JoinHistory] // never nil
+
+	sought soughtMembers
+	carry  carryover
 }
 
 // New returns the Joiner of a node that has met nobody.
@@ -116,6 +120,7 @@ func (j *Joiner) Exchanged(live []string, self bool) {
 // MemberChanged follows each change of the view. It does not block.
 func (j *Joiner) MemberChanged(m membership.Member) {
 	j.noteMemberAt(m.Addr)
+	j.sought.noteListed(m.Name)
 	if !m.Local && m.State == membership.Alive {
 		j.meet(false)
 	}
@@ -134,15 +139,21 @@ func (j *Joiner) meet(check bool) {
 		if before != Found {
 			return
 		}
-		defer j.endConfirmation()
-		if !check || ctx.Err() != nil {
-			return
-		}
-		if err := j.confirmJoin(ctx, nil); errors.Is(err, ErrNotAdmitted) {
-			log := j.host.Logger()
-			log.Warn().Err(err).Msg("this node has met its cluster, but is not a member")
+		if check && ctx.Err() == nil {
+			j.confirmUnattended(ctx, nil)
+		} else {
+			j.endConfirmation()
 		}
 	})
+}
+
+// confirmUnattended is confirmJoin when no caller waits for the result.
+func (j *Joiner) confirmUnattended(ctx context.Context, joined []string) {
+	defer j.endConfirmation()
+	if err := j.confirmJoin(ctx, joined); errors.Is(err, ErrNotAdmitted) {
+		log := j.host.Logger()
+		log.Warn().Err(err).Msg("this node has met its cluster, but is not a member")
+	}
 }
 
 func (j *Joiner) endConfirmation() {

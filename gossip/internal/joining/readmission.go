@@ -54,6 +54,15 @@ func (j *Joiner) ExpectReadmission(unaware []string) {
 	})
 }
 
+// PassOnWait precedes the leave of a node that awaits its readmission. Other returning members may be waiting only
+// because it does, so they need its records of the members that it misses.
+func (j *Joiner) PassOnWait(ctx context.Context) {
+	if !j.cfg.AwaitsReadmission() || j.detector.Held() == 1 || !j.Restore(j.Absent()) {
+		return
+	}
+	wait.Unless(ctx, j.ShareRecords(), j.cfg.ProbeTimeout)
+}
+
 // MayLackMembers reports whether this node has lately first met a member that still awaits its readmission. That one
 // misses members which it has not recorded as failed yet. A new host that joins it beyond a partition would take the
 // two of them for the whole cluster, and release the others' sessions.

@@ -34,15 +34,14 @@ func (j *Joiner) Rejoin(ctx context.Context, seeds []string, members []membershi
 		last.seeds.Store(new(slices.Clone(seeds)))
 	}
 	s := search{lookups: j.newLookups(), seeds: seeds, saved: make(map[string]membership.State)}
-	var sought []uint32
 	for _, m := range members {
-		s.saved[m.Name], sought = m.State, append(sought, membership.StableHash(m.Name))
+		s.saved[m.Name] = m.State
 		if len(s.addrs) < maxSavedTried && m.Addr.IsValid() {
 			s.addrs = append(s.addrs, m.Addr)
 		}
 	}
-	if sought != nil {
-		j.sought.Store(&sought)
+	if len(members) > 0 {
+		j.sought.set(members, j.detector.View())
 	}
 	defer s.lookups.Close()
 	if report != nil {

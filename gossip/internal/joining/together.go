@@ -54,8 +54,16 @@ func LeavesAround(before, after *membership.View) Leaves {
 func (l Leaves) Incomplete() bool {
 	left := slices.DeleteFunc(slices.Collect(maps.Values(l)), func(offset time.Duration) bool { return offset == Stayed })
 	stayers := len(l) - len(left)
-	isTogether := func(offset time.Duration) bool { return offset.Abs() <= Together }
-	return stayers > 0 && slices.ContainsFunc(left, isTogether) || stayers == 1 && len(left) > 0
+	return (stayers > 0 && l.anyTogether()) || (stayers == 1 && len(left) > 0)
+}
+
+func (l Leaves) anyTogether() bool {
+	for _, offset := range l {
+		if offset.Abs() <= Together {
+			return true
+		}
+	}
+	return false
 }
 
 // Together reports whether a member of the last run stopped together with this node.

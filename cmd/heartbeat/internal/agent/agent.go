@@ -129,8 +129,6 @@ type agent struct {
 	fallback []membership.Member
 	// stopped says that the agent ends without having been told to leave its cluster.
 	stopped atomic.Bool
-	// stayers is nil until the node is about to leave.
-	stayers atomic.Pointer[stayers]
 	// restarting says that the supervisor starts the agent again at once. Owned by serve.
 	restarting bool
 	// failed says that an error stops the agent, so its next run rejoins.
@@ -390,7 +388,7 @@ const leaveSaveTime = time.Second
 
 // saveAndLeave records that the next run needs a readmission before any member can hear of the leave.
 func (a *agent) saveAndLeave(ctx context.Context, saveTime time.Duration) error {
-	a.stayers.CompareAndSwap(nil, &stayers{view: a.node.View(), stable: a.node.StableView()})
+	a.node.PrepareLeave()
 	saving, cancel := context.WithTimeout(ctx, saveTime)
 	defer cancel()
 	_ = a.savers.members.Flush(saving) // the last save tries again, and reports a failure

@@ -23,24 +23,26 @@ func TestAFullDiskIsReportedOnceAndSavingGoesOn(t *testing.T) {
 		}
 	})
 	var log logLines
-	k := testKeeper(t, dir, &log)
-	if !k.save(testView(t, "a"), false) {
+	k := testSnapshot(t, dir, &log)
+	if !k.write(runEnd{}) {
 		t.Fatal("saving fails on an empty disk")
 	}
-	before := encoded(t, k.onDisk(t))
+	before, err := os.ReadFile(k.dir.file(snapshotName))
+	noError(t, err)
+	k.withSample(t)
 	filler := filepath.Join(dir, "filler")
 	if err := os.WriteFile(filler, make([]byte, 1<<20), 0o600); err == nil {
 		t.Fatal("the disk does not fill up")
 	}
 	for range 3 {
-		if k.save(testView(t, "a", "b"), false) {
+		if k.write(runEnd{}) {
 			t.Fatal("saving succeeds on a full disk")
 		}
 	}
 	if got := strings.Count(log.String(), "cannot save the known members"); got != 1 {
 		t.Errorf("%d warnings, want 1:\n%s", got, &log)
 	}
-	if after := encoded(t, k.onDisk(t)); !bytes.Equal(before, after) {
+	if after, _ := os.ReadFile(k.dir.file(snapshotName)); !bytes.Equal(before, after) {
 		t.Error("the file has changed")
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, ".members*")); err != nil || len(left) > 0 {
@@ -48,11 +50,11 @@ func TestAFullDiskIsReportedOnceAndSavingGoesOn(t *testing.T) {
 	}
 	// A second agent can still be started there once the first has ended.
 	k.dir.close()
-	k.dir = testKeeper(t, dir, &log).dir
+	k.dir = testSnapshot(t, dir, &log).dir
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
-	if !k.save(testView(t, "a", "b"), false) || names(k.onDisk(t).Members) != "a b" {
+	if !k.write(runEnd{}) || names(k.onDisk(t).Members) != "a" {
 		t.Error("saving does not work again")
 	}
 	if log.find("the known members are saved again") == nil {

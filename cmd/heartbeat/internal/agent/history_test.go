@@ -259,7 +259,7 @@ func TestUnusableHistoriesAreSetAside(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log logLines
-			k := testKeeper(t, t.TempDir(), &log)
+			k := testSnapshot(t, t.TempDir(), &log)
 			path := k.dir.file(historyName)
 			if err := os.WriteFile(path, data, 0o600); err != nil {
 				t.Fatal(err)

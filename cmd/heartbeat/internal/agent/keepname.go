@@ -29,8 +29,9 @@ func NodeName(s *config.Settings) string {
 	if unseal(identityKind, identityVersion, read(identityKind), &last) == nil && len(last.Names) > 0 {
 		return cmp.Or(last.Voter, last.Names[0].Node)
 	}
-	members, _ := decodeSnapshot(read(snapshotName)) // older releases wrote no identity
-	return cmp.Or(members.Node, s.Gossip.Name)
+	var owner storeHeader
+	_ = unseal(snapshotKind, snapshotVersion, read(snapshotName), &owner) // older releases wrote no identity
+	return cmp.Or(owner.Node, s.Gossip.Name)
 }
 
 // nameRemedy tells how an agent gets a former name back.

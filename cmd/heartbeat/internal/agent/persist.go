@@ -68,47 +68,13 @@ func (a *agent) recall(cfg gossip.Config) {
 	file.lineage, file.created = names, a.savers.identity.Schedule
 	a.history = newHistory(file, cluster)
 	a.history.load()
-	members := newKeeper(file, cluster)
-	members.seeds = slices.Sorted(slices.Values(a.currentSeeds()))
-	var accounted <-chan struct{}
-	if earlier := members.load(self, a.settings.Leave.Rejoin, a.history.past.Until); len(earlier) > 0 {
-		accounted = a.node.Expect(earlier, members.asOf)
-		a.node.ExpectStableView(members.stable)
-		a.node.ExpectDepartures(members.departures)
-		if members.returning != nil {
-			a.node.ExpectLeaves(members.returning.Leaves)
-			a.node.ExpectReadmission(members.returning.Unaware)
-		}
-		if names.last.Place == "" && members.owner.Node == self { // an upgrade must not change a member's address
-			a.node.KeepAddress(netip.Addr{})
-		}
+	snapshot := newSnapshotFile(file, a.node)
+	last := snapshot.resume(a.settings.Leave.Rejoin, a.currentSeeds(), a.history.past.Until)
+	a.known, a.fallback = last.known, last.fallback
+	if last.hadMembers && last.owner.Node == self && names.last.Place == "" { // an upgrade must not change its address
+		a.node.KeepAddress(netip.Addr{})
 	}
-	if members.member {
-		a.node.LimitSeedWait()
-	}
-	if members.owner.Node == self {
-		a.node.ExpectJoinHistory(members.joins)
-	}
-	if stayed := members.rejoinThrough(); members.seedsFirst || len(stayed) == 0 {
-		a.fallback = append(stayed, members.stoppedPeers()...)
-	} else {
-		a.known = append(stayed, members.stoppedPeers()...)
-	}
-	a.savers.members = newSaver(&members.stateFile, func(final bool) bool {
-		select {
-		case <-accounted:
-			members.joined()
-		default:
-			members.dropPruned(a.node)
-		}
-		members.seeds, members.stopped = slices.Sorted(slices.Values(a.currentSeeds())), a.stopped.Load()
-		if !a.node.AwaitsReadmission() {
-			members.readmitted()
-		}
-		members.stable, members.departures = a.node.StableView(), a.node.Departures()
-		members.stayers, members.joins = a.stayers.Load(), a.node.JoinHistory()
-		return members.save(a.node.View(), (final || a.node.Info().Left) && !a.failed.Load())
-	})
+	a.savers.members = newSaver(&snapshot.stateFile, func(final bool) bool { return snapshot.write(a.runEnd(final)) })
 	a.history.begin(a.node.View())
 	a.savers.history = newSaver(&a.history.file, a.history.save)
 	a.tags = &ownTags{node: a.node, persist: a.settings.SaveTags, configured: a.node.View().Self().Tags}
@@ -126,7 +92,18 @@ func (a *agent) recall(cfg gossip.Config) {
 		}
 	}
 	a.savers.events = a.openEvents(file)
-	a.lookAfterServices(file, storeHeader{Node: self, Cluster: cluster}, members.owner)
+	a.lookAfterServices(file, storeHeader{Node: self, Cluster: cluster}, last.owner)
+}
+
+// runEnd says how this run has ended so far. After an error exit, the next run rejoins as after a crash.
+func (a *agent) runEnd(final bool) runEnd {
+	switch left := final || a.node.Info().Left; {
+	case !left, a.failed.Load():
+		return runEnd{}
+	case a.stopped.Load():
+		return stoppedWith(a.currentSeeds())
+	}
+	return runEnd{Left: true}
 }
 
 // remember saves changes that no request waits for, and files that somebody removed.

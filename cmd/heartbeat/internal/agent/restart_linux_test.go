@@ -107,11 +107,8 @@ func TestEndedMembershipOutlastsFurtherStops(t *testing.T) {
 		n.stop()
 		noError(t, n.end(t))
 	}
-	held, err := openDataDir(dir)
-	noError(t, err)
-	defer held.close()
-	k := newKeeper(stateFile{dir: held}, "")
-	if saved := k.load("n", config.RejoinAfterStop, time.Now()); len(saved) != 1 || k.stoppedPeers() != nil {
-		t.Errorf("of the saved members %v, it would try %v", saved, k.stoppedPeers())
+	run := testSnapshot(t, dir, &logLines{}).resume(config.RejoinAfterStop, nil, time.Now())
+	if !run.hadMembers || len(run.known)+len(run.fallback) > 0 {
+		t.Errorf("the next run would begin with %+v", run)
 	}
 }

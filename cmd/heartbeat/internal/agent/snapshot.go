@@ -1,199 +1,131 @@
 package agent
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
-	"net/netip"
+	"encoding/json"
 	"reflect"
 	"slices"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
 	"heartbeat/membership"
 )
 
-// snapshot is what an agent knew about its cluster, kept for its next start.
-type snapshot struct {
-	// Node and Cluster say whose it is.
-	Node    string    `json:"node"`
-	Cluster string    `json:"cluster"`
-	Saved   time.Time `json:"saved"`
-	// Left tells that the node left gracefully after this. So does Stopped.
-	Left    bool          `json:"left"`
-	Members []knownMember `json:"members"`
-	// Departed are not used to rejoin, because they or this node left. Earlier releases try all Members.
-	Departed []knownMember `json:"departed,omitempty"`
-	// Pruned are the entries of gossip.Node.Departures that are in neither list.
-	Pruned map[string]uint32 `json:"pruned,omitempty"`
+// The snapshot is the node's gossip.Node.Checkpoint, which is sealed like every state file. The agent adds how its run
+// has ended, because that and leave.rejoin decide how the next one resumes.
+
+const (
+	snapshotName    = "members.snapshot"
+	snapshotKind    = "members"
+	snapshotVersion = "1"
+)
+
+// runEnd has the agent's own fields of a snapshot. It is zero until the agent leaves, and after a crash.
+type runEnd struct {
+	// Left says that the node left gracefully. So does Stopped.
+	Left bool `json:"left"`
 	// StoppedWith are the seeds of an agent that left only because it was stopped, and is expected back.
 	StoppedWith []string `json:"stopped_with,omitempty"`
 	// Stopped says that the agent left only because it was stopped. Releases up to 0.6.0 have only StoppedWith.
 	Stopped bool `json:"stopped,omitempty"`
-	// Joined says that the node has been in a cluster with others, even if it remembers none of them.
-	Joined bool `json:"joined,omitempty"`
-	// Ended says that the node has ended its membership, and still lists the members that it had then.
-	Ended bool `json:"ended,omitempty"`
-	// Returning is set from the node's leave until its readmission.
-	Returning *returning `json:"returning,omitempty"`
-	// Stable is gossip.Node.StableView.
-	Stable []uint32 `json:"stable,omitempty"`
-	// Joins is gossip.Node.JoinHistory.
-	Joins gossip.JoinHistory `json:"joins,omitzero"`
-	// AsOf is set while the lists include members of an earlier run: it is when that run ended.
-	AsOf time.Time `json:"as_of,omitzero"`
 }
 
-// returning has the arguments of gossip.Node.ExpectReadmission and ExpectLeaves.
-type returning struct {
-	Unaware []string                 `json:"unaware,omitempty"`
-	Leaves  map[string]time.Duration `json:"leaves,omitempty"`
+// stoppedWith is the end of a run that a signal has stopped.
+func stoppedWith(seeds []string) runEnd {
+	left := len(seeds) > 0 // or a node without seeds would stay alone after a downgrade to 0.6.0
+	return runEnd{Left: left, Stopped: true, StoppedWith: slices.Sorted(slices.Values(seeds))}
 }
 
-// updated returns a copy without the leaves of the members that have run since. They may have been readmitted.
-func (r *returning) updated(view *membership.View) *returning {
-	if r == nil {
-		return nil
-	}
-	leaves := maps.Clone(r.Leaves)
-	for name := range leaves {
-		if m, _ := view.Member(name); isRunning(m) || m.Incarnation > 0 {
-			leaves[name] = gossip.Stayed
-		}
-	}
-	return &returning{Unaware: r.Unaware, Leaves: leaves}
-}
-
-// afterLeave returns the state of a node that has left with these members.
-func (s snapshot) afterLeave() *returning {
-	r := &returning{}
-	for _, m := range s.Members {
-		if m.State == membership.Failed.String() {
-			r.Unaware = append(r.Unaware, m.Name)
-		}
-	}
-	return r
-}
-
-// knownMember is a member that could be joined through.
-type knownMember struct {
-	Name  string         `json:"name"`
-	Addr  netip.AddrPort `json:"addr"`
-	State string         `json:"state"` // alive, suspect or failed
-	// Since is when a member failed or left, or else when an earlier run last listed it, in Unix seconds.
-	Since     int64 `json:"since,omitempty"`
-	ForcedOut bool  `json:"forced_out,omitempty"`
-	Ephemeral bool  `json:"ephemeral,omitempty"`
-	// Process is the member's entry in gossip.Node.Departures.
-	Process uint32 `json:"process,omitempty"`
-
-	Departed bool `json:"-"`
-}
-
-func (m knownMember) member() membership.Member {
-	member := membership.Member{Name: m.Name, Addr: m.Addr, State: membership.Alive, ForcedOut: m.ForcedOut}
-	if m.Ephemeral {
-		member.Tags = map[string]string{membership.TagEphemeral: "true"}
-	}
-	if m.Since == 0 {
-		return member
-	}
-	member.Since = time.Unix(m.Since, 0)
-	for _, gone := range []membership.State{membership.Failed, membership.Left} {
-		if m.State == gone.String() {
-			member.State = gone
-		}
-	}
-	return member
-}
-
-func (m knownMember) wasRunning() bool {
-	return m.State == membership.Alive.String() || m.State == membership.Suspect.String()
-}
-
-// isNewerThan reports whether the view lacks the member, or has only an earlier leave that another node has restored.
-func (m knownMember) isNewerThan(view *membership.View) bool {
-	listed, known := view.Member(m.Name)
-	restoredLeave := listed.State == membership.Left && listed.Incarnation == 0 && !listed.ForcedOut
-	return !known || restoredLeave && listed.Since.Unix() < m.Since
-}
-
-const (
-	snapshotKind    = "members"
-	snapshotVersion = "1"
-	// maxSnapshotMembers is more than are ever tried. It bounds the file in big
-	// clusters.
-	maxSnapshotMembers = 4096
-	maxSnapshotName    = 128
-)
-
-func (s snapshot) encode() ([]byte, error) { return seal(snapshotKind, snapshotVersion, s) }
-
-// decodeSnapshot returns nothing of a file that it refuses.
-func decodeSnapshot(data []byte) (snapshot, error) {
-	var s snapshot
-	if err := unseal(snapshotKind, snapshotVersion, data, &s); err != nil {
-		return snapshot{}, err
-	}
-	return s, s.check()
-}
-
-func (s snapshot) check() error {
-	all := slices.Concat(s.Members, s.Departed)
-	if len(all) > maxSnapshotMembers {
-		return fmt.Errorf("it lists %d members; the limit is %d", len(all), maxSnapshotMembers)
-	}
-	for i, m := range all {
-		if m.Name == "" || len(m.Name) > maxSnapshotName || !m.Addr.IsValid() || m.Addr.Port() == 0 || m.Addr.Addr().IsUnspecified() || m.Addr.Addr().IsMulticast() {
-			return fmt.Errorf("member %d has no usable name and address", i)
-		}
-	}
-	return nil
-}
-
-// snapshotOf takes all members but the node itself from a view. Alive ones come first, so that the bound costs the
-// others. Members of earlier of which the view has no news are kept behind them.
-func snapshotOf(view *membership.View, cluster string, earlier []knownMember) snapshot {
-	self := view.Self()
-	s := snapshot{Node: self.Name, Cluster: cluster, Saved: time.Now().UTC().Truncate(time.Second), Members: []knownMember{}}
-	kept := make(map[string]bool, len(earlier))
-	for _, m := range earlier {
-		kept[m.Name] = m.isNewerThan(view)
-	}
-	for _, live := range []bool{true, false} {
-		for m := range view.All() {
-			saved := !m.Local && m.Addr.IsValid() && !kept[m.Name]
-			if !saved || (m.State == membership.Alive) != live {
-				continue
-			}
-			known := knownMember{Name: m.Name, Addr: m.Addr, State: m.State.String(), ForcedOut: m.ForcedOut}
-			known.Ephemeral = m.Ephemeral()
-			if m.State == membership.Failed || m.State == membership.Left {
-				known.Since = cmp.Or(m.Since.Unix(), 1) // 0 is a list without times
-			}
-			s.add(known)
-		}
-	}
-	for _, m := range earlier {
-		if kept[m.Name] {
-			s.add(m)
-		}
-	}
-	return s
-}
-
-func (s *snapshot) add(m knownMember) {
+// resumeOptions also reports whether the saved members are tried only if the seeds do not answer.
+func (e runEnd) resumeOptions(rejoin config.Rejoin, seeds []string) (opts gossip.ResumeOptions, seedsFirst bool) {
+	crashed := !e.Left && !e.Stopped
 	switch {
-	case len(s.Members)+len(s.Departed) >= maxSnapshotMembers:
-	case m.Departed || m.State == membership.Left.String():
-		s.Departed = append(s.Departed, m)
-	default:
-		s.Members = append(s.Members, m)
+	case crashed, rejoin == config.RejoinAlways:
+		return gossip.ResumeOptions{}, false
+	case !e.stoppedInClusterOf(seeds):
+		return gossip.ResumeOptions{NewCluster: true}, false
+	case len(seeds) == 0:
+		return gossip.ResumeOptions{NewCluster: rejoin == config.RejoinNever}, false
 	}
+	// The same seeds lead to the same cluster, which must not get a second majority.
+	return gossip.ResumeOptions{SeedsOnly: rejoin == config.RejoinNever}, true
 }
 
-// sameMembers tells whether saving b over a would change nothing.
-func sameMembers(a, b snapshot) bool {
-	a.Saved = b.Saved
-	return reflect.DeepEqual(a, b)
+// stoppedInClusterOf reports whether the last run was only stopped. Entirely different seeds are taken to mean another
+// cluster.
+func (e runEnd) stoppedInClusterOf(seeds []string) bool {
+	if len(e.StoppedWith) == 0 {
+		return e.Stopped
+	}
+	return slices.ContainsFunc(seeds, func(seed string) bool { return slices.Contains(e.StoppedWith, seed) })
+}
+
+// snapshotFile loads and saves the snapshot. Its methods are called by one goroutine at a time.
+type snapshotFile struct {
+	stateFile
+	node *gossip.Node
+	last map[string]json.RawMessage // the fields as of their last change
+}
+
+func newSnapshotFile(file stateFile, node *gossip.Node) *snapshotFile {
+	file.name, file.content = snapshotName, "the known members"
+	file.ofLastRun, file.without = "the members of the last run", "this start relies on the seeds alone"
+	return &snapshotFile{stateFile: file, node: node}
+}
+
+// resumedRun is what the agent itself needs of a snapshot.
+type resumedRun struct {
+	owner      storeHeader
+	hadMembers bool
+	// The members to rejoin through are either tried beside the seeds, or a fallback for them.
+	known, fallback []membership.Member
+}
+
+// resume passes the snapshot to the node. The file is written only on a change, so until says when the last run ended.
+func (f *snapshotFile) resume(rejoin config.Rejoin, seeds []string, until time.Time) (run resumedRun) {
+	f.load(func(data []byte) error {
+		var end runEnd
+		var lists struct{ Members, Departed []struct{} }
+		if err := unseal(snapshotKind, snapshotVersion, data, &run.owner, &end, &lists); err != nil {
+			return err
+		}
+		opts, seedsFirst := end.resumeOptions(rejoin, seeds)
+		opts.CurrentUntil = until
+		members, err := f.node.Resume(data, opts)
+		if err != nil {
+			return err
+		}
+		run.hadMembers = len(lists.Members)+len(lists.Departed) > 0
+		stayed := func(m membership.Member) bool { return m.State != membership.Left }
+		if seedsFirst || !slices.ContainsFunc(members, stayed) {
+			run.fallback = members
+		} else {
+			run.known = members
+		}
+		if opts.SeedsOnly || opts.NewCluster {
+			f.log.Info().Int("members", len(lists.Members)).Msg("the last run left the cluster gracefully, or had other " +
+				"seeds: its members are not used to rejoin (leave.rejoin)")
+		}
+		return nil
+	})
+	return run
+}
+
+// write saves the node's checkpoint unless only its time has changed, and reports whether the file is up to date.
+func (f *snapshotFile) write(end runEnd) bool {
+	var fields map[string]json.RawMessage
+	if err := unseal(snapshotKind, snapshotVersion, f.node.Checkpoint(), &fields); err != nil {
+		return f.save(nil, err)
+	}
+	own, _ := json.Marshal(end) // strings and booleans always encode
+	if err := json.Unmarshal(own, &fields); err != nil {
+		return f.save(nil, err)
+	}
+	now := fields["saved"]
+	fields["saved"] = f.last["saved"]
+	if !reflect.DeepEqual(fields, f.last) {
+		fields["saved"] = now
+		f.last = fields
+	}
+	return f.save(seal(snapshotKind, snapshotVersion, f.last))
 }

@@ -4,155 +4,65 @@ package agent
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/rs/zerolog"
-	"pgregory.net/rapid"
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
-	"heartbeat/membership"
 )
 
-func sampleSnapshot() snapshot {
-	return snapshot{
-		Node: "n1", Cluster: "c", Saved: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC),
-		Members: []knownMember{
-			{Name: "n2", Addr: netip.MustParseAddrPort("10.0.0.2:7946"), State: "alive"},
-			{Name: "n3", Addr: netip.MustParseAddrPort("[fd00::3]:7946"), State: "failed"},
-		},
-	}
+// snapshot has the fields of the file that tests inspect.
+type snapshot struct {
+	Members, Departed []knownMember
+	Returning         *struct{}
+	Joined            bool
 }
 
-func encoded(t testing.TB, s snapshot) []byte {
-	t.Helper()
-	data, err := s.encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
+type knownMember struct{ Name string }
+
+func decodeSnapshot(data []byte) (s snapshot, err error) {
+	err = unseal(snapshotKind, snapshotVersion, data, &s)
+	return s, err
 }
 
-func TestSnapshotRoundTrip(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
-		s := snapshot{
-			Node: rapid.StringN(0, 40, -1).Draw(rt, "node"), Cluster: rapid.String().Draw(rt, "cluster"),
-			Saved: time.Unix(rapid.Int64Range(0, 1<<33).Draw(rt, "saved"), 0).UTC(), Left: rapid.Bool().Draw(rt, "left"),
-			Members: []knownMember{},
-		}
-		for i := range rapid.IntRange(0, 20).Draw(rt, "members") {
-			ip := netip.AddrFrom4([4]byte{10, 0, rapid.Byte().Draw(rt, "ip"), byte(i)})
-			s.Members = append(s.Members, knownMember{
-				Name: rapid.StringN(1, 30, maxSnapshotName).Draw(rt, "name"),
-				Addr: netip.AddrPortFrom(ip, rapid.Uint16Min(1).Draw(rt, "port")), State: "alive",
-			})
-		}
-		got, err := decodeSnapshot(encoded(t, s))
-		if err != nil {
-			rt.Fatal(err)
-		}
-		if diff := cmp.Diff(s, got, cmpopts.EquateComparable(netip.AddrPort{})); diff != "" {
-			rt.Fatalf("snapshot (-want +got):\n%s", diff)
-		}
-	})
+// sampleSnapshot is that of a node with one member "a".
+func sampleSnapshot(cluster string) []byte {
+	const content = `{"node":"n","cluster":%q,"saved":%q,"members":[{"name":"a","addr":"127.0.0.1:1","state":"alive"}]}`
+	return sealJSON(snapshotKind, snapshotVersion, fmt.Appendf(nil, content, cluster, time.Now().Format(time.RFC3339)))
 }
 
-// A snapshot that was cut off or changed anywhere is refused.
-func TestDamagedSnapshotsAreRefused(t *testing.T) {
-	data := encoded(t, sampleSnapshot())
-	for n := range len(data) {
-		if _, err := decodeSnapshot(data[:n]); err == nil {
-			t.Errorf("the first %d of %d bytes are accepted", n, len(data))
-		}
-		changed := bytes.Clone(data)
-		changed[n] ^= 0x20
-		if _, err := decodeSnapshot(changed); err == nil {
-			t.Errorf("a change of byte %d is accepted", n)
-		}
-	}
-	if _, err := decodeSnapshot(append(bytes.Clone(data), 'x')); err == nil {
-		t.Error("a byte too many is accepted")
-	}
-}
-
-// sealed puts a right checksum before a body.
-func sealed(version, body string) []byte {
-	sum := sha256.Sum256([]byte(body))
-	return []byte("heartbeat members " + version + " " + hex.EncodeToString(sum[:]) + "\n" + body)
-}
-
-func TestForeignSnapshotsAreRefused(t *testing.T) {
-	for name, data := range map[string][]byte{
-		"empty":            {},
-		"another file":     []byte("alive: n1 10.0.0.1:7946\n"),
-		"a later version":  sealed("2", "{}"),
-		"not JSON":         sealed("1", "members"),
-		"no address":       sealed("1", `{"members":[{"name":"a","state":"alive"}]}`),
-		"no port":          sealed("1", `{"members":[{"name":"a","addr":"10.0.0.1:0"}]}`),
-		"unspecified":      sealed("1", `{"members":[{"name":"a","addr":"0.0.0.0:1"}]}`),
-		"no name":          sealed("1", `{"members":[{"addr":"10.0.0.1:1"}]}`),
-		"too long a name":  sealed("1", `{"members":[{"name":"`+strings.Repeat("a", 200)+`","addr":"10.0.0.1:1"}]}`),
-		"too many members": sealed("1", `{"members":[`+strings.Repeat(`{"name":"a","addr":"10.0.0.1:1"},`, maxSnapshotMembers)+`{"name":"a","addr":"10.0.0.1:1"}]}`),
-		"too large":        bytes.Repeat([]byte("a"), maxKeptBytes+1),
-	} {
-		if s, err := decodeSnapshot(data); err == nil {
-			t.Errorf("%s: accepted as %+v", name, s)
-		}
-	}
-}
-
-func FuzzDecodeSnapshot(f *testing.F) {
-	f.Add(encoded(f, sampleSnapshot()))
-	f.Add(sealed("1", `{"members":[{"name":"a","addr":"[::1%eth0]:1"}]}`))
-	f.Add([]byte("heartbeat members "))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		for _, input := range [][]byte{data, sealed("1", string(data))} {
-			s, err := decodeSnapshot(input)
-			if err != nil {
-				continue
-			}
-			if again, err := decodeSnapshot(encoded(t, s)); err != nil || !sameMembers(s, again) {
-				t.Errorf("%+v does not survive being saved: %v", s, err)
-			}
-		}
-	})
-}
-
-// testView returns the view of a node "self" that has heard of members.
-func testView(t *testing.T, names ...string) *membership.View {
-	t.Helper()
-	now := time.Now()
-	core, err := membership.New(membership.Config{Self: "self"}, now)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, name := range append([]string{"self"}, names...) {
-		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 1, byte(i + 1)}), 7946)
-		core.Step(now, membership.Joined{Name: name, Addr: addr, Incarnation: 1})
-	}
-	return core.View(now)
-}
-
-func testKeeper(t *testing.T, dir string, log *logLines) *keeper {
+// testSnapshot returns the file of a new node "n".
+func testSnapshot(t *testing.T, dir string, log *logLines) *snapshotFile {
 	t.Helper()
 	d, err := openDataDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(d.close)
-	return newKeeper(stateFile{dir: d, replace: gossip.WriteFileAtomic, log: zerolog.New(log)}, "")
+	cfg := gossip.Local()
+	cfg.Name, cfg.Port = "n", 0
+	node, err := gossip.Start(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = node.Close() })
+	return newSnapshotFile(stateFile{dir: d, replace: gossip.WriteFileAtomic, log: zerolog.New(log)}, node)
+}
+
+func (f *snapshotFile) withSample(t *testing.T) *snapshotFile {
+	t.Helper()
+	if _, err := f.node.Resume(sampleSnapshot(""), gossip.ResumeOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	return f
 }
 
 func names(members []knownMember) string {
@@ -163,9 +73,9 @@ func names(members []knownMember) string {
 	return strings.Join(list, " ")
 }
 
-func (k *keeper) onDisk(t *testing.T) snapshot {
+func (f *snapshotFile) onDisk(t *testing.T) snapshot {
 	t.Helper()
-	data, err := os.ReadFile(k.dir.file(snapshotName))
+	data, err := os.ReadFile(f.dir.file(snapshotName))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,31 +86,24 @@ func (k *keeper) onDisk(t *testing.T) snapshot {
 	return s
 }
 
-// Members of the last run stay in the file until this run has joined somebody,
-// so that one which is killed while alone has not forgotten its cluster.
-func TestEarlierMembersStayUntilJoined(t *testing.T) {
-	dir := t.TempDir()
-	k := testKeeper(t, dir, &logLines{})
-	k.save(testView(t, "a", "b"), false)
-	k.dir.close()
-
-	k = testKeeper(t, dir, &logLines{})
-	k.load("self", config.RejoinAfterStop, time.Time{})
-	if got := len(k.rejoinThrough()); got != 2 {
-		t.Fatalf("%d addresses to rejoin through, want 2", got)
+func TestUnchangedSnapshotIsNotWrittenAgain(t *testing.T) {
+	k, writes := testSnapshot(t, t.TempDir(), &logLines{}), 0
+	k.replace = func(path string, data []byte, mode fs.FileMode) error {
+		writes++
+		return gossip.WriteFileAtomic(path, data, mode)
 	}
-	k.save(testView(t), false)
-	if got := names(k.onDisk(t).Members); got != "a b" {
-		t.Errorf("while alone the file holds %q, want both members of the last run", got)
-	}
-	k.save(testView(t, "b", "c"), false)
-	if got := names(k.onDisk(t).Members); got != "b c a" {
-		t.Errorf("the file holds %q, want those of the view and then the earlier", got)
-	}
-	k.joined()
-	k.save(testView(t, "b", "c"), false)
-	if got := names(k.onDisk(t).Members); got != "b c" {
-		t.Errorf("after joining the file holds %q, want those of the view alone", got)
+	k.write(runEnd{})
+	first := k.node.Checkpoint()
+	eventually(t, func() string {
+		if bytes.Equal(k.node.Checkpoint(), first) {
+			return "the time of the checkpoint has not changed"
+		}
+		return ""
+	})
+	k.write(runEnd{})
+	k.write(runEnd{Left: true})
+	if writes != 2 {
+		t.Errorf("%d writes, want one at the start and one for the leave", writes)
 	}
 }
 
@@ -222,54 +125,38 @@ func TestAGracefulLeaveIsRemembered(t *testing.T) {
 		{name: "the same with seeds", stopped: true, before: []string{"x"}, after: []string{"x"}, policy: config.RejoinNever, awaits: true},
 	} {
 		dir := t.TempDir()
-		k := testKeeper(t, dir, &logLines{})
-		k.stopped, k.seeds = c.stopped, c.before
-		k.save(testView(t, "a"), true)
+		k, end := testSnapshot(t, dir, &logLines{}).withSample(t), runEnd{Left: true}
+		if c.stopped {
+			end = stoppedWith(c.before)
+		}
+		k.node.PrepareLeave()
+		k.write(end)
 		k.dir.close()
-		k = testKeeper(t, dir, &logLines{})
-		k.seeds = c.after
-		k.load("self", c.policy, time.Time{})
-		if rejoins := len(k.rejoinThrough()) > 0; rejoins != c.rejoins || k.member != c.rejoins || (k.returning != nil) != c.awaits {
-			t.Errorf("%s: rejoins: %v, is a member: %v, awaits readmission: %v", c.name, rejoins, k.member, k.returning != nil)
-		}
-	}
-}
-
-func TestRejoinPrefersTheLiving(t *testing.T) {
-	k := &keeper{}
-	for i := range 60 {
-		m := knownMember{Name: fmt.Sprint(i), State: "failed", Since: 1}
-		if i%6 == 0 {
-			m.State = "alive"
-		}
-		k.earlier = append(k.earlier, m)
-	}
-	for i, m := range k.rejoinThrough() {
-		if alive := m.State == membership.Alive; alive != (i < 10) {
-			t.Errorf("member %d in the order is %s", i, m.State)
+		k = testSnapshot(t, dir, &logLines{})
+		run := k.resume(c.policy, c.after, time.Time{})
+		k.write(runEnd{})
+		rejoins, member, awaits := len(run.known)+len(run.fallback) > 0, k.onDisk(t).Joined, k.node.AwaitsReadmission()
+		if rejoins != c.rejoins || member != c.rejoins || awaits != c.awaits {
+			t.Errorf("%s: rejoins: %v, is a member: %v, awaits readmission: %v", c.name, rejoins, member, awaits)
 		}
 	}
 }
 
 func TestUnusableSnapshotsAreSetAside(t *testing.T) {
-	foreign := sampleSnapshot()
-	foreign.Cluster = "another"
-	whole := encoded(t, sampleSnapshot())
-	for name, data := range map[string][]byte{"torn": whole[:len(whole)/2], "empty": {}, "foreign": encoded(t, foreign)} {
+	whole := sampleSnapshot("")
+	for name, data := range map[string][]byte{"torn": whole[:len(whole)/2], "empty": {}, "foreign": sampleSnapshot("another")} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			var log logLines
-			k := testKeeper(t, dir, &log)
-			k.cluster = "c"
+			k := testSnapshot(t, dir, &log)
 			path := filepath.Join(dir, snapshotName)
 			for range 2 * maxAside {
 				if err := os.WriteFile(path, data, 0o600); err != nil {
 					t.Fatal(err)
 				}
-				k.load("self", config.RejoinAfterStop, time.Time{})
-			}
-			if len(k.rejoinThrough()) != 0 {
-				t.Error("its members are used")
+				if run := k.resume(config.RejoinAfterStop, nil, time.Time{}); len(run.known)+len(run.fallback) > 0 {
+					t.Error("its members are used")
+				}
 			}
 			aside, err := filepath.Glob(path + ".corrupt-*")
 			if err != nil || len(aside) != maxAside {
@@ -290,48 +177,12 @@ func TestUnusableSnapshotsAreSetAside(t *testing.T) {
 	}
 }
 
-// A file of the first version that was promised opens for ever.
-func TestOldSnapshot(t *testing.T) {
-	at := netip.MustParseAddrPort
-	for file, want := range map[string]snapshot{
-		"members.snapshot": {
-			Node: "n1", Cluster: "old", Saved: time.Date(2026, 12, 18, 17, 41, 40, 0, time.UTC),
-			Members: []knownMember{
-				{Name: "n2", Addr: at("127.77.0.2:47946"), State: "suspect"},
-				{Name: "n3", Addr: at("127.77.0.3:47946"), State: "failed"},
-			},
-		},
-		"d3755a3/members.snapshot": {
-			Node: "n1", Cluster: "samples", Saved: time.Date(2026, 12, 26, 3, 10, 21, 0, time.UTC), Left: true,
-			AsOf: time.Date(2026, 12, 26, 3, 10, 21, 92763389, time.UTC),
-			Members: []knownMember{
-				{Name: "n5", Addr: at("127.31.2.5:17946"), State: "alive"},
-				{Name: "n2", Addr: at("127.31.2.2:17946"), State: "failed", Since: 1798254617},
-			},
-			Departed: []knownMember{
-				{Name: "n3", Addr: at("127.31.2.3:17946"), State: "left", Since: 1798254618},
-				{Name: "n4", Addr: at("127.31.2.4:17946"), State: "left", Since: 1798254619, ForcedOut: true},
-			},
-		},
-	} {
-		data, err := os.ReadFile("../test/promises/testdata/old/" + file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := decodeSnapshot(data)
-		if diff := cmp.Diff(want, got, cmpopts.EquateComparable(netip.AddrPort{})); err != nil || diff != "" {
-			t.Errorf("%s: %v; the members differ (-want +got):\n%s", file, err, diff)
-		}
-	}
-}
-
 // Whoever removes the data directory, or puts another in its place, costs the
 // agent neither its memory nor its lock.
 func TestARemovedDataDirectoryIsMadeAnew(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	var log logLines
-	k := testKeeper(t, dir, &log)
-	view := testView(t, "a")
+	k := testSnapshot(t, dir, &log).withSample(t)
 	for _, again := range []func() error{
 		func() error { return nil },
 		func() error { return os.RemoveAll(dir) },
@@ -340,7 +191,7 @@ func TestARemovedDataDirectoryIsMadeAnew(t *testing.T) {
 		if err := again(); err != nil {
 			t.Fatal(err)
 		}
-		if !k.save(view, false) || names(k.onDisk(t).Members) != "a" {
+		if !k.write(runEnd{}) || names(k.onDisk(t).Members) != "a" {
 			t.Errorf("the members are not saved:\n%s", &log)
 		}
 		if _, err := openDataDir(dir); err == nil || !strings.Contains(err.Error(), "in use by another agent") {
@@ -355,7 +206,7 @@ func TestARemovedDataDirectoryIsMadeAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer other.close()
-	if k.save(view, false) || log.find("cannot save the known members") == nil {
+	if k.write(runEnd{}) || log.find("cannot save the known members") == nil {
 		t.Error("it writes into a directory that another agent uses")
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"heartbeat/membership"
 )
 
-func TestExpectRestoresOnlyWhatTheClusterLost(t *testing.T) {
+func TestRestartRestoresOnlyWhatTheClusterLost(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		nodes := cluster(t, 3, nil)
 		a, peer, pruned := nodes[0], nodes[1].Self(), nodes[2].Self()
@@ -95,12 +95,16 @@ func TestForceLeaveOfAMissingMemberReachesTheCluster(t *testing.T) {
 	})
 }
 
-func TestExpectSharesWhatItRestores(t *testing.T) {
+func TestResumeSharesWhatItRestores(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
+		before := cluster(t, 3, nil)
+		saved := before[0].Checkpoint()
+		for _, n := range before {
+			_ = n.Close()
+		}
 		nodes := cluster(t, 2, func(c *Config) { c.SyncInterval, c.HealInterval, c.SyncDigest = time.Hour, 0, false })
-		missing := membership.Member{Name: "missing", Addr: netip.MustParseAddrPort("127.0.0.1:1"), State: membership.Alive}
-		nodes[0].Expect([]membership.Member{nodes[1].Self(), missing}, time.Now())
-		eventually(t, func() error { return wantState(nodes[1], missing.Name, membership.Failed) })
+		MustResume(t, nodes[0], saved)
+		eventually(t, func() error { return wantState(nodes[1], "n3", membership.Failed) })
 	})
 }
 
@@ -119,7 +123,7 @@ func TestForceLeaveSurvivesACrashOfItsSender(t *testing.T) {
 			if err := sender.ForceLeave(t.Context(), "n4", false); err != nil {
 				t.Fatal(err)
 			}
-			saved := slices.Collect(sender.View().All())
+			saved := sender.Checkpoint()
 			_ = sender.Close()
 			time.Sleep(50 * time.Millisecond)
 			network.Heal()
@@ -128,7 +132,7 @@ func TestForceLeaveSurvivesACrashOfItsSender(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				c := quick("n1")
 				restarted := start(t, c)
-				restarted.Expect(saved, time.Now())
+				MustResume(t, restarted, saved)
 				if _, err := restarted.Join(t.Context(), seedOf(peer)); err != nil {
 					t.Fatal(err)
 				}
@@ -142,15 +146,14 @@ func TestRestartedMinoritySaysSoAtOnce(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		nodes := cluster(t, 5, nil)
 		time.Sleep(time.Minute)
-		saved, stable := slices.Collect(nodes[0].View().All()), nodes[0].StableView()
+		saved := nodes[0].Checkpoint()
 		for _, n := range nodes {
 			_ = n.Close()
 		}
 		first := start(t, quick("n1"))
-		first.Expect(saved, time.Now())
-		first.ExpectStableView(stable)
+		MustResume(t, first, saved)
 		for i, want := range []membership.Condition{membership.Minority, membership.Connected} {
-			if _, err := start(t, quick(saved[i+1].Name)).Join(t.Context(), seedOf(first)); err != nil {
+			if _, err := start(t, quick(nodes[i+1].Self().Name)).Join(t.Context(), seedOf(first)); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(3 * first.cfg.ProbeInterval)

@@ -1,0 +1,51 @@
+package gossip
+
+import (
+	"fmt"
+	"time"
+
+	"heartbeat/gossip/internal/joining"
+	"heartbeat/membership"
+)
+
+// Checkpoint returns all that the node must remember about its cluster, for Resume in its next run. The value is
+// opaque, has a version and a checksum, and opens in every later release.
+//
+// Save it after Leave, and about every 10 s while the node runs, even if no member has changed: it also records until
+// when it was current. It can be called after Close.
+func (n *Node) Checkpoint() []byte { return n.joins.Checkpoint() }
+
+// PrepareLeave makes every later Checkpoint record that the node has left. Leave does that too, but a program that
+// calls PrepareLeave and saves a checkpoint first is also safe if it is killed during Leave.
+func (n *Node) PrepareLeave() { n.joins.PrepareLeave() }
+
+// ResumeOptions are the options of Resume. The zero value suits most programs.
+type ResumeOptions struct {
+	// CurrentUntil is when the last run ended, for a program that saves a checkpoint only when members change.
+	CurrentUntil time.Time
+	// SeedsOnly keeps the node from rejoining through its former members, in this run and in later ones.
+	SeedsOnly bool
+	// NewCluster is SeedsOnly for a node that has ended its membership. Its former members no longer count toward its
+	// majority.
+	NewCluster bool
+}
+
+// Resume gives a new node the last Checkpoint of its previous run, and returns the members to pass to Rejoin. Call it
+// once, right after Start. A nil checkpoint means that this is the first run. If the checkpoint is damaged, has a newer
+// version or belongs to another cluster, Resume returns an error and changes nothing.
+//
+// The node then counts its former members toward the majority, so that nodes which restart beyond a partition do not
+// take their side for the whole cluster. If it had left, it counts itself only after its readmission. It reports absent
+// members as the problem member_missing until about 30 probe intervals after it has met another member, and then
+// records them as failed, or as left if they had left. If the checkpoint is so old that others may have forgotten a
+// leave (21 hours by default), its members serve only to rejoin.
+func (n *Node) Resume(checkpoint []byte, opts ResumeOptions) ([]membership.Member, error) {
+	if checkpoint == nil {
+		return nil, nil
+	}
+	members, err := n.joins.Resume(checkpoint, joining.ResumeOptions(opts))
+	if err != nil {
+		return nil, fmt.Errorf("cannot resume from the checkpoint: %w", err)
+	}
+	return members, nil
+}

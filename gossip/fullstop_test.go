@@ -1,0 +1,208 @@
+package gossip_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
+)
+
+// stopTogether has the hosts leave in this order, evenly over that time.
+func (r *restarts) stopTogether(over time.Duration, hosts ...int) {
+	r.note("stop %v within %v", hosts, over)
+	var stopping sync.WaitGroup
+	for _, i := range hosts {
+		stopping.Go(func() { r.leave(i) })
+		time.Sleep(over / time.Duration(len(hosts)))
+	}
+	stopping.Wait()
+}
+
+func firstHosts(count int) (hosts []int) {
+	for i := range count {
+		hosts = append(hosts, i)
+	}
+	return hosts
+}
+
+// shortRetention lets an uptime of minutes outlast every record, as days do with the defaults.
+func shortRetention(c *gossip.Config) { c.ForgetFailed, c.ForgetLeft = 5*time.Minute, 5*time.Minute }
+
+var fullStops = []restartCase{
+	{"all stop together and start split", 5, settled, func(r *restarts) {
+		r.stopTogether(0, 0, 1, 2, 3, 4)
+		r.cut(3, 4)
+		r.run(0, 1, 2, 3, 4)
+		r.wantDeciding(0, 1, 2)
+	}},
+	{"of equal halves, the one with the first name wins", 4, settled, func(r *restarts) {
+		r.stopTogether(0, 0, 1, 2, 3)
+		r.cut(1, 2)
+		r.run(0, 1, 2, 3)
+		r.wantDeciding(0, 3)
+	}},
+	{"a member of the new majority visits the rest", 5, settled, func(r *restarts) {
+		r.stopTogether(0, 0, 1, 2, 3, 4)
+		r.run(0, 1, 2)
+		r.wantDeciding(0, 1, 2)
+		r.stop(2)
+		r.cut(2, 3, 4)
+		r.run(2, 3, 4)
+		time.Sleep(4 * time.Second)
+		r.stop(2)
+		r.wantDeciding(0, 1)
+	}},
+	{"one node misses the leave of the host that stays down", 5, settled, func(r *restarts) {
+		r.cut(0)
+		r.stop(4)
+		time.Sleep(2 * time.Second) // until gossip about it has ended
+		r.net.Heal()
+		r.stopTogether(0, 0, 1, 2, 3)
+		r.run(0, 1, 2, 3)
+		r.wantDeciding(0, 1, 2, 3)
+	}},
+	{"a member returns just before the others stop together", 5, settled, func(r *restarts) {
+		r.stop(4, 3)
+		r.run(4)
+		time.Sleep(3 * time.Second)
+		r.stopTogether(0, 0, 1, 2)
+		r.cut(4)
+		r.run(0, 1, 2, 3)
+		r.wantDeciding(4)
+	}},
+}
+
+func TestFullStopHasOneMajority(t *testing.T) {
+	for _, c := range fullStops {
+		t.Run(c.name, func(t *testing.T) {
+			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+				c.run(newRestartsWith(t, net, c.size, 6*time.Minute, shortRetention))
+			})
+		})
+	}
+}
+
+// One cluster with the default retention goes through a full stop, and another through the stops of some members.
+func TestOneMajorityAfterDaysOfUptime(t *testing.T) {
+	testtier.System(t)
+	for _, c := range []restartCase{fullStops[0], partialStops[0]} {
+		gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+			r := newRestartsWith(t, net, c.size, 73*time.Hour, func(c *gossip.Config) {
+				c.ProbeInterval = time.Minute // or those days take minutes
+			})
+			r.edit = nil
+			c.run(r)
+		})
+	}
+}
+
+func TestMostOfAHundredSufficeAfterAFullStop(t *testing.T) {
+	testtier.System(t)
+	testLargeFullStop(t, 100)
+}
+
+func TestMostOfThreeHundredSufficeAfterAFullStop(t *testing.T) {
+	testtier.System(t)
+	testLargeFullStop(t, 300)
+}
+
+// All nodes stop within half a second under 1% loss, and 95% return.
+func testLargeFullStop(t *testing.T, size int) {
+	for seed := range uint64(max(1, *restartOrders/6)) {
+		gossiptest.Run(t, seed+1, func(t *testing.T, net *gossiptest.Network) {
+			f := newFleet(t, net, 0, nil)
+			for i := range size {
+				f.nodes = append(f.nodes, f.start(fmt.Sprint("n", i+1), hostAddr(i), false))
+			}
+			if err := gossip.Converge(t.Context(), f.nodes); err != nil {
+				t.Fatal(err)
+			}
+			r := restartsOf(f)
+			r.seeds = r.seeds[:2]
+			net.SetLoss(0.01)
+			time.Sleep(35 * time.Second)
+			r.stopTogether(500*time.Millisecond, rand.New(rand.NewPCG(seed, 0)).Perm(size)...)
+			time.Sleep(20 * time.Second)
+			back := firstHosts(size - size/20)
+			for _, i := range back {
+				r.run(i)
+				time.Sleep(3 * time.Second / time.Duration(size))
+			}
+			time.Sleep(45 * time.Second)
+			if got := r.deciding(); !slices.Equal(got, back) {
+				t.Errorf("seed %d: %d of %d are the majority; n1 lists %v", seed+1, len(got), len(back), r.all[0].Info().Members)
+			}
+		})
+	}
+}
+
+func TestClusterWithoutSeedsReturnsAfterALongStop(t *testing.T) {
+	key, err := gossip.GenerateKey(256)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, keyed := range []bool{false, true} {
+		for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+			for _, pause := range []time.Duration{time.Second, 72 * time.Hour} {
+				gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+					r := newRestartsWith(t, net, 3, 5*time.Second, func(c *gossip.Config) {
+						if keyed {
+							c.Keyring, _ = gossip.NewKeyring(key) // it is valid
+						}
+					})
+					r.seeds = nil
+					r.stop(0, 1, 2)
+					time.Sleep(pause)
+					for _, i := range order {
+						r.run(i)
+						time.Sleep(3 * time.Second)
+					}
+					for _, n := range r.all {
+						if alive := n.View().Count(membership.Alive); alive != 3 {
+							t.Errorf("key %v, stopped for %v, %q: %s lists %d members", keyed, pause, r.steps, n.Self().Name, alive)
+						}
+					}
+				})
+			}
+		}
+	}
+}
+
+// Two of five nodes lose power, and start again while their uplink is down.
+func TestResumedMinorityReleasesNoSession(t *testing.T) {
+	files := t.TempDir()
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := restartsOf(newFleet(t, net, 0, nil))
+		r.all, r.saved = make([]*gossip.Node, 5), make([]savedRun, 5)
+		r.seeds, r.sessionDir = []string{hostAddr(0), hostAddr(3)}, files
+		r.run(0, 1, 2, 3, 4)
+		time.Sleep(settled)
+		for i := range 30 {
+			if _, err := r.all[i%3].OpenSession(gossip.Session{ID: fmt.Sprint("client", i), TTL: time.Hour}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(10 * time.Second)
+		r.crash(3, 4)
+		r.cut(3, 4)
+		time.Sleep(time.Minute)
+		r.run(3, 4)
+		time.Sleep(12 * time.Minute)
+		for _, n := range r.all[3:] {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			if releases, _ := n.ClaimReleases(ctx, 100, time.Minute); len(releases) > 0 {
+				t.Errorf("%s releases %d live sessions", n.Self().Name, len(releases))
+			}
+			cancel()
+		}
+		r.wantDeciding(0, 1, 2)
+	})
+}

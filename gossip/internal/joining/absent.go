@@ -1,0 +1,136 @@
+package joining
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+
+	"heartbeat/membership"
+)
+
+// Nodes that stopped at different times have saved different states of a member that stays down. The latest state wins.
+
+const (
+	// saveLag exceeds the time by which a saved member list trails the cluster.
+	saveLag = 10 * time.Second
+	// savedPrecision is that of its times. A member that some node listed any later than its leave may have returned,
+	// and must count as failed: as left, it could be a second majority that nobody looks for.
+	savedPrecision = time.Second
+	// leaveTime is how much too late a leave can be dated, by a node that heard it during its own.
+	leaveTime = 5 * time.Second
+)
+
+// Absent returns the records that the cluster lacks about the members of the last run.
+func (j *Joiner) Absent() []membership.Record {
+	last := j.expected.Load()
+	if last == nil || last.restored.Load() || j.outdated(last) {
+		return nil
+	}
+	return j.lacking(last)
+}
+
+// lacking is Absent that also works after the records have been restored.
+func (j *Joiner) lacking(last *lastRun) (absent []membership.Record) {
+	view := j.detector.View()
+	sameCluster := view.Count(membership.Alive) == 1
+	stoppedWithOthers := last.nearbyLeaves().anyTogether()
+	pruned := map[string]bool{}
+	for _, r := range j.detector.Records() {
+		pruned[r.Name] = r.Pruned
+	}
+	for _, m := range last.members {
+		known, ok := view.Member(m.Name)
+		sameCluster = sameCluster || ok && !known.Local
+		if m.Ephemeral() {
+			continue
+		}
+		state, since := last.stateOf(m)
+		if state == membership.Failed && stoppedWithOthers {
+			since = last.listedUntil(m, since)
+		}
+		// Incarnations start again with the cluster, so the record has none.
+		r := membership.Record{Name: m.Name, Addr: m.Addr, State: state, By: j.cfg.Name}
+		retention := j.cfg.ForgetFailed
+		if state == membership.Left {
+			r.ForcedOut = m.ForcedOut
+			retention = j.cfg.ForgetLeft
+		}
+		// Another node may have restored an older state. Left overrides failed, except at a higher incarnation.
+		switch restored := known.Incarnation == 0; {
+		case !ok:
+		case (restored || r.ForcedOut) && known.State == membership.Failed && r.State == membership.Left:
+			if outlastsLeave(known.Since, since, r.ForcedOut) {
+				continue
+			}
+			r.Incarnation = known.Incarnation // this node may have crashed before its order reached anyone
+		case restored && known.State == membership.Left && r.State != known.State:
+			if !outlastsLeave(since, known.Since, known.ForcedOut) {
+				continue
+			}
+			r.Incarnation = 1
+		default:
+			continue
+		}
+		if r.Age = time.Since(since); r.Age < retention*7/8 && !pruned[m.Name] {
+			absent = append(absent, r)
+		}
+	}
+	if !sameCluster && !last.amongSeeds(view) {
+		return nil
+	}
+	return absent
+}
+
+// stateOf returns whether an absent member counts as failed or as left, and since when.
+func (last *lastRun) stateOf(m membership.Member) (membership.State, time.Time) {
+	left := m.State == membership.Left
+	if last.nearbyLeaves().Together(m) {
+		left = last.leavesFinal.Load()
+	}
+	if left {
+		return membership.Left, cmp.Or(m.Since, last.asOf)
+	}
+	return membership.Failed, cmp.Or(m.Since, last.asOf)
+}
+
+// listedUntil backdates the saved time of a member, for a node that stopped together with others. Gossip skips nodes
+// that leave, so in a large cluster each misses some leaves. That it still listed a member then does not contradict the
+// leave that another node has saved, or one such node would keep all waiting. It does if it saw the member return.
+func (last *lastRun) listedUntil(m membership.Member, saved time.Time) time.Time {
+	failedEarlier := m.State == membership.Failed && last.asOf.Sub(saved) > saveLag
+	if m.State == membership.Left || failedEarlier {
+		return saved
+	}
+	settledFor := saved.Sub(last.aliveSince[m.Name].Add(leaveTime))
+	return saved.Add(-min(max(settledFor, 0), saveLag))
+}
+
+// outlastsLeave reports whether a member that one node listed until that time may have returned from the leave that
+// another node saved. An operator's order is not doubted so soon.
+func outlastsLeave(listed, left time.Time, forced bool) bool {
+	if forced {
+		return listed.Sub(left) > saveLag
+	}
+	return listed.Sub(left) > savedPrecision
+}
+
+// amongSeeds reports whether a member of the last run is still a seed, and no stranger has taken the place of one. The
+// strangers in the view are then newcomers to the same cluster.
+func (last *lastRun) amongSeeds(view *membership.View) (found bool) {
+	seeds := last.seeds.Load()
+	if seeds == nil {
+		return false
+	}
+	taken := map[netip.AddrPort]bool{}
+	for m := range view.All() {
+		taken[m.Addr] = true
+	}
+	for _, m := range last.members {
+		if taken[m.Addr] {
+			return false
+		}
+		found = found || slices.Contains(*seeds, m.Addr.String()) || slices.Contains(*seeds, m.Addr.Addr().String())
+	}
+	return found
+}

@@ -1,0 +1,55 @@
+package joining
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"heartbeat/membership"
+)
+
+// A restarted node joins a member that had left only if that member shows that it is back in the same cluster (see
+// checkSaved). One that has just restarted too shows that by naming the members that it seeks.
+
+// soughtMembers are the saved members that this node has tried to rejoin through.
+type soughtMembers struct {
+	mu       sync.Mutex
+	all      []uint32
+	unlisted map[uint32]bool // the permanent ones that have not been in this run's view
+}
+
+func (s *soughtMembers) set(members []membership.Member, view *membership.View) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all, s.unlisted = nil, map[uint32]bool{}
+	for _, m := range members {
+		hash := membership.StableHash(m.Name)
+		s.all = append(s.all, hash)
+		if _, listed := view.Member(m.Name); !listed && !m.Ephemeral() {
+			s.unlisted[hash] = true
+		}
+	}
+}
+
+func (s *soughtMembers) noteListed(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.unlisted, membership.StableHash(name))
+}
+
+// Sought is wire.StateSync.Sought while the node waits for members of its last run. Finding some does not end that,
+// or the groups that stopped and started together would stay apart. After a stop that has outlasted the records of the
+// others, the node seeks them for as long as it would retry a failed member.
+func (j *Joiner) Sought() []uint32 {
+	waits := j.detector.Held() == 1 || len(j.Absent()) > 0
+	j.sought.mu.Lock()
+	defer j.sought.mu.Unlock()
+	switch {
+	case waits:
+		return j.sought.all
+	case time.Since(j.detector.Started()) < j.cfg.ForgetFailed:
+		return slices.Sorted(maps.Keys(j.sought.unlisted))
+	}
+	return nil
+}
