@@ -259,12 +259,12 @@ func TestUnusableHistoriesAreSetAside(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log logLines
-			k := testSnapshot(t, t.TempDir(), &log)
+			k := testStateFile(t, t.TempDir(), &log)
 			path := k.dir.file(historyName)
 			if err := os.WriteFile(path, data, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			h := newHistory(k.stateFile, "")
+			h := newHistory(k, "")
 			h.load()
 			if aside, err := filepath.Glob(path + ".corrupt-*"); err != nil || len(aside) != 1 || !strings.Contains(log.String(), aside[0]) {
 				t.Errorf("set aside: %v, %v; the log says:\n%s", aside, err, &log)

@@ -35,6 +35,9 @@ type identity struct {
 	Addr netip.AddrPort `json:"addr,omitzero"`
 	// Member says that the node has had other members at Addr.
 	Member bool `json:"member,omitempty"`
+	// Unconfirmed says that the directory has come to this Place or Addr under its old name, and that the cluster has not
+	// accepted it under that name. If it is renamed now, it is a clone.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// Beside are some addresses that the host had at the same time as Addr, in other subnets of its family.
 	Beside []netip.Addr `json:"beside,omitempty"`
 	// Names are the current names and then former ones, which files that have not changed since still have.
@@ -55,6 +58,7 @@ type lineage struct {
 	last      identity                  // zero if no file was found, as after an earlier release
 	sameDir   bool                      // nothing shows that the directory is a copy
 	sameHost  bool                      // it is the same directory, at the same address
+	moved     bool                      // it has the name of the last run, but nothing shows that it is the same host
 	returned  bool                      // the agent has a former or displaced name again
 	automatic bool                      // no setting names the address
 
@@ -81,11 +85,11 @@ func loadLineage(file stateFile, node *gossip.Node, cfg gossip.Config, seeds []s
 		}
 		return err
 	})
-	l.sameDir = l.last.Place == "" || l.last.Place == l.now.Place
-	if l.last.Member && l.last.Addr.IsValid() && !strayed(l.last.Addr.Addr(), cfg.Bind, seeds) {
-		node.KeepAddress(l.last.Addr.Addr())
-	}
+	sameName := len(l.last.Names) > 0 && l.last.Names[0].Node == cfg.Name
+	renamedClone := l.last.Unconfirmed && !sameName
+	l.sameDir = (l.last.Place == "" || l.last.Place == l.now.Place) && !renamedClone
 	l.sameHost = l.last.Place != "" && l.sameDir && l.last.Addr == node.Self().Addr
+	l.moved = sameName && (!l.sameHost || l.last.Unconfirmed)
 	l.succeed()
 	l.markDeleted()
 	return l
@@ -180,9 +184,17 @@ func (l *lineage) owns(node, cluster string) bool {
 	return true
 }
 
-func (l *lineage) save(view *membership.View, voter string) bool {
-	files := l.filesSoFar()
+// ownsName reports whether the node has joined, and knows of no other host with its name.
+func ownsName(node *gossip.Node) bool {
+	joined := node.JoinState().Joined || node.View().Count(membership.Alive) > 1
+	return joined && !node.JoinHistory().NameOwner.IsValid()
+}
+
+func (l *lineage) save(node *gossip.Node, voter string) bool {
+	files, view := l.filesSoFar(), node.View()
+	unconfirmed := l.moved && !ownsName(node)
 	l.mu.Lock()
+	l.now.Unconfirmed = unconfirmed
 	l.now.Voter, l.now.Files = voter, files
 	addr := view.Self().Addr
 	wasMember := l.now.Member && l.now.Addr == addr || l.last.Member && l.last.Addr == addr

@@ -62,7 +62,8 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback [
 		return
 	}
 	a.node.EndSeedWait()
-	a.node.SetSeeds(seeds) // not the members of the last run: who fails is tried again anyway
+	a.savers.identity.Schedule() // see identity.Unconfirmed
+	a.node.SetSeeds(seeds)       // not the members of the last run: who fails is tried again anyway
 	if len(result.Joined) == 0 {
 		a.log.Info().Strs("seeds", seeds).Stringer("own_addr", a.node.Self().Addr).
 			Msg("all seeds resolve to this node, so it starts a new cluster; to join an existing one, set cluster.seeds to a member's address and port")

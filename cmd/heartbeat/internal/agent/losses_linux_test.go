@@ -73,7 +73,7 @@ func TestLostStateIsReportedUntilAcknowledged(t *testing.T) {
 }
 
 func TestLossIsReportedIfTheFileCannotBeSetAside(t *testing.T) {
-	f := testSnapshot(t, t.TempDir(), &logLines{}).stateFile
+	f := testStateFile(t, t.TempDir(), &logLines{})
 	f.name, f.lost, f.losses = strings.Repeat("x", 250), "drains", new(losses) // too long for a suffix
 	noError(t, os.WriteFile(f.dir.file(f.name), nil, 0o600))
 	f.load(func([]byte) error { return os.ErrInvalid })

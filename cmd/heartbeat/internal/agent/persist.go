@@ -64,7 +64,7 @@ func (a *agent) recall(cfg gossip.Config) {
 	names := loadLineage(file, a.node, cfg, a.settings.Seeds)
 	remedy := newNameRemedy(a.node, a.settings)
 	a.node.ReportProblems(remedy.problems)
-	a.savers.identity = newSaver(&names.file, func(bool) bool { return names.save(a.node.View(), remedy.voter()) })
+	a.savers.identity = newSaver(&names.file, func(bool) bool { return names.save(a.node, remedy.voter()) })
 	file.lineage, file.created = names, a.savers.identity.Schedule
 	a.history = newHistory(file, cluster)
 	a.history.load()

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"strings"
 
@@ -45,7 +44,7 @@ func (a *agent) lookAfterServices(file stateFile, self, dirOwner storeHeader) {
 			return err
 		}
 		if !file.belongsTo(self, last.storeHeader) {
-			return fmt.Errorf("the file belongs to node %q in cluster %q", last.Node, last.Cluster)
+			return foreignError{owner: last.storeHeader, acknowledged: last.HasClientChanges()}
 		}
 		renamed = last.storeHeader != self
 		a.services.Restore(last.Kept)

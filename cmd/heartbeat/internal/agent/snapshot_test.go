@@ -39,14 +39,19 @@ func sampleSnapshot(cluster string) []byte {
 	return sealJSON(snapshotKind, snapshotVersion, fmt.Appendf(nil, content, cluster, time.Now().Format(time.RFC3339)))
 }
 
-// testSnapshot returns the file of a new node "n".
-func testSnapshot(t *testing.T, dir string, log *logLines) *snapshotFile {
+func testStateFile(t *testing.T, dir string, log *logLines) stateFile {
 	t.Helper()
 	d, err := openDataDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(d.close)
+	return stateFile{dir: d, replace: gossip.WriteFileAtomic, log: zerolog.New(log)}
+}
+
+// testSnapshot returns the file of a new node "n".
+func testSnapshot(t *testing.T, dir string, log *logLines) *snapshotFile {
+	t.Helper()
 	cfg := gossip.Local()
 	cfg.Name, cfg.Port = "n", 0
 	node, err := gossip.Start(t.Context(), cfg)
@@ -54,7 +59,7 @@ func testSnapshot(t *testing.T, dir string, log *logLines) *snapshotFile {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = node.Close() })
-	return newSnapshotFile(stateFile{dir: d, replace: gossip.WriteFileAtomic, log: zerolog.New(log)}, node)
+	return newSnapshotFile(testStateFile(t, dir, log), node)
 }
 
 func (f *snapshotFile) withSample(t *testing.T) *snapshotFile {

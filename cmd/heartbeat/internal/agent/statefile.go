@@ -53,6 +53,16 @@ func (f *stateFile) belongsTo(self, was storeHeader) bool {
 	return was.Node == self.Node && was.Cluster == self.Cluster || f.lineage != nil && f.lineage.owns(was.Node, was.Cluster)
 }
 
+// foreignError rejects a file of another node, such as the one on which a machine image was built.
+type foreignError struct {
+	owner        storeHeader
+	acknowledged bool // the file has changes that a client has made
+}
+
+func (e foreignError) Error() string {
+	return fmt.Sprintf("it belongs to node %q in cluster %q", e.owner.Node, e.owner.Cluster)
+}
+
 func (f *stateFile) maxBytes() int { return cmp.Or(f.limit, maxKeptBytes) }
 
 // checkSize applies to reading and writing alike, so whatever was saved can be loaded.
@@ -81,8 +91,11 @@ func (f *stateFile) load(decode func([]byte) error) {
 		}
 		return decode(data)
 	})
-	switch {
+	switch foreign, isForeign := errors.AsType[foreignError](err); {
 	case err == nil, unreadable && errors.Is(err, fs.ErrNotExist):
+	case isForeign && !foreign.acknowledged:
+		f.log.Info().Str("file", path).Msgf("discarding a file without %s: %v", f.lost, err)
+		f.remove()
 	case unreadable && f.lost == "":
 		f.log.Warn().Err(err).Msgf("cannot read %s: %s", f.ofLastRun, f.without)
 	default: // even if it is only unreadable, or the next save would replace it without a trace

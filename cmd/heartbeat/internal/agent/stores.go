@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"heartbeat/gossip"
@@ -78,16 +80,30 @@ func (f *storeFile) decode(data []byte) (state []byte, at time.Time, err error) 
 	if err := unseal(f.name, storeVersion, data, &fields, &head); err != nil {
 		return nil, at, err
 	}
-	if !f.belongsTo(f.owner, head) {
-		return nil, at, fmt.Errorf("it belongs to node %q in cluster %q", head.Node, head.Cluster)
-	}
 	state = []byte(fields[f.name])
 	if !bytes.HasPrefix(state, []byte("{")) {
 		if err := json.Unmarshal(fields[f.name], &state); err != nil {
 			return nil, at, fmt.Errorf("its field %q cannot be read: %w", f.name, err)
 		}
 	}
+	if !f.belongsTo(f.owner, head) {
+		return nil, at, foreignError{owner: head, acknowledged: mayHaveClientChanges(f.name, state)}
+	}
 	return state, head.At, nil
+}
+
+// mayHaveClientChanges reports whether the state of that store may have what lostWithStore names.
+func mayHaveClientChanges(store string, state []byte) bool {
+	switch store {
+	case "board":
+		type entry struct{ Kind gossip.SlotKind }
+		var board struct{ Slots []entry }
+		return json.Unmarshal(state, &board) != nil || slices.Contains(board.Slots, entry{gossip.SlotAnnouncement})
+	case "tags":
+		var tags savedTags
+		return json.Unmarshal(state, &tags) != nil || !maps.Equal(tags.Configured, tags.Current)
+	}
+	return true
 }
 
 func (f *storeFile) write(final bool) bool {

@@ -39,7 +39,7 @@ func TestStoresAreRestoredAsTheyWereSaved(t *testing.T) {
 		{"empty", false, "", 0, "", 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			file, restores := testSnapshot(t, t.TempDir(), &logLines{}).stateFile, 0
+			file, restores := testStateFile(t, t.TempDir(), &logLines{}), 0
 			start := func() *saver {
 				return openStore(file, gossip.Store{
 					Name: c.name, AtShutdown: c.atShutdown, Save: func() []byte { return []byte(c.state) },

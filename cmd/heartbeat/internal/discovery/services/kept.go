@@ -33,6 +33,22 @@ type KeptService struct {
 	Registered *Definition `json:"registered,omitempty"` // nil: it stands in a file
 }
 
+// taskRunner is the ID under which the task runner registers itself again whenever it starts.
+const taskRunner = "heartbeat-tasks"
+
+// HasClientChanges reports whether a client would have to repeat a drain, a registration or a TTL check without k.
+func (k Kept) HasClientChanges() bool {
+	for _, group := range []map[string]KeptService{k.Services, k.Extended, k.Slashed} {
+		for id, s := range group {
+			changed := s.Drain != nil || s.Registered != nil || s.Beat != nil
+			if changed && id != taskRunner {
+				return true
+			}
+		}
+	}
+	return k.Drain != nil
+}
+
 // extended reports whether the definition belongs in Kept.Extended.
 func (d *Definition) extended() bool {
 	return d.ID != "" || d.Host != "" || d.Protocol != "" || slices.ContainsFunc(d.Checks, func(c check.Check) bool {
