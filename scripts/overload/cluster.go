@@ -65,7 +65,7 @@ func startCluster(ctx context.Context, label string, sw software, hosts []*host)
 
 func (c *cluster) start(h, seed *host) error {
 	command := c.software.command(h, seed)
-	if *saveState {
+	if *saveState || c.software.needsState {
 		command = append(command, c.software.stateFlag, filepath.Join(c.group.Dir, h.name+".state"))
 	}
 	if err := h.Do(func() error { return c.group.Start(h.name, command...) }); err != nil {

@@ -33,7 +33,7 @@ var (
 	peerRuns  = flag.Int("peer-runs", 1, "number of runs of -serf and of -old")
 	gap       = flag.Duration("gap", 80*time.Millisecond, "time between two starts; 250ms leaves two cores CPU to spare")
 	saveState = flag.Bool("state", false, "give each agent a data directory, and Serf a snapshot")
-	phaseList = flag.String("phases", "blip,flap,stop,split,heal,die", `the phases that follow start and a first idle phase:
+	phaseList = flag.String("phases", "blip,flap,stop,split,heal,die,fullstop", `the phases that follow start and a first idle phase:
 start   nothing further; with only start and rolling, there is no idle phase
 rolling five agents restart gracefully, one after the other
 blip    a zone is cut off for 3 s
@@ -45,6 +45,7 @@ die     the hosts of a zone lose power; must be last
 bridge  two zones are apart for 45 s, but both reach the third
 idle    no fault for 20 s
 subnet  five agents lose the other hosts of their subnet; runs once, on its own cluster
+fullstop  up to 100 agents with data directories stop together, and 95% return; on its own cluster
 `)
 	steady = flag.Duration("steady", 10*time.Second,
 		"end a phase early when all views have been right for this long; 0 gives every phase its full length")
@@ -127,10 +128,7 @@ func measure(ctx context.Context, planned []phase, names []string) error {
 	if *calibrate {
 		return measureCosts(ctx)
 	}
-	var err error
-	if len(planned) > 0 || slices.Contains(names, "start") {
-		err = compareFleets(ctx, planned)
-	}
+	err := runInZones(ctx, planned, names)
 	if slices.Contains(names, "subnet") && ctx.Err() == nil {
 		err = errors.Join(err, loseSubnet(ctx))
 	}
@@ -140,12 +138,28 @@ func measure(ctx context.Context, planned []phase, names []string) error {
 	return errors.Join(err, ctx.Err())
 }
 
-// compareFleets runs the phases with each program, and returns the targets that heartbeat missed.
-func compareFleets(ctx context.Context, planned []phase) error {
+// runInZones runs the phases whose hosts are in three zones.
+func runInZones(ctx context.Context, planned []phase, names []string) (missed error) {
+	fleets := len(planned) > 0 || slices.Contains(names, "start")
+	stops := slices.Contains(names, "fullstop")
+	if !fleets && !stops {
+		return nil
+	}
 	hosts, err := buildZones(*nodes)
 	if err != nil {
 		return err
 	}
+	if fleets {
+		missed = compareFleets(ctx, hosts, planned)
+	}
+	if stops && ctx.Err() == nil {
+		missed = errors.Join(missed, fullStops(ctx, hosts))
+	}
+	return missed
+}
+
+// compareFleets runs the phases with each program, and returns the targets that heartbeat missed.
+func compareFleets(ctx context.Context, hosts []*host, planned []phase) error {
 	if slices.ContainsFunc(planned, func(p phase) bool { return !isJoin(p.name) }) {
 		planned = slices.Insert(planned, 0, idle)
 	}

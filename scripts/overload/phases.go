@@ -63,7 +63,7 @@ func plan(names []string) (phases []phase, err error) {
 	for i, name := range names {
 		known := slices.IndexFunc(allPhases, func(p phase) bool { return p.name == name })
 		switch {
-		case name == "subnet": // it has its own cluster
+		case name == "subnet", name == "fullstop": // these have their own clusters
 		case name == "start": // every run has it
 		case name == "heal":
 			if i == 0 || names[i-1] != "split" {

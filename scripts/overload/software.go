@@ -25,8 +25,9 @@ func writeKeyring() error {
 
 // software is a program under test. Its views are read from its logs, because queries would add to its load.
 type software struct {
-	command   func(h, seed *host) []string
-	stateFlag string // takes the path at which an agent saves its members
+	command    func(h, seed *host) []string
+	stateFlag  string // takes the path at which an agent saves its members
+	needsState bool   // even without -state
 	// event matches a change of the view. The first group is empty if a member was removed; the second is its name.
 	event *regexp.Regexp
 }

@@ -108,6 +108,16 @@ func (g *Group) Interrupt(name string) (time.Duration, error) {
 	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
 }
 
+// Wait returns how a process exits.
+func (g *Group) Wait(name string) error {
+	cmd := g.running[name]
+	if cmd == nil {
+		return fmt.Errorf("%s is not running", name)
+	}
+	delete(g.running, name)
+	return cmd.Wait()
+}
+
 // Restart stops a process and starts it again.
 func (g *Group) Restart(name string) error {
 	cmd := g.running[name]
