@@ -21,7 +21,11 @@ func (h *host) remembers() bool {
 // noteSettled ends the effect of earlier stops once all hosts have long been together.
 func (w members) noteSettled() {
 	const period = 60
-	if slices.ContainsFunc(w.present(), func(h *host) bool { return !h.steady(period) || w.now()-h.lastBadDisk < period }) {
+	unsettled := func(h *host) bool {
+		stopping := h.running() == nil // steady does not show that until the next sample
+		return stopping || !h.steady(period) || w.now()-h.lastBadDisk < period
+	}
+	if slices.ContainsFunc(w.present(), unsettled) {
 		return
 	}
 	for _, h := range w.present() {
