@@ -35,10 +35,12 @@ func (n *Node) membershipProblems() (problems []Problem) {
 	if n.boards.Missing() || n.boards.Diverged() {
 		problems = append(problems, Problem{Code: "state_differs"})
 	}
-	switch view.Condition() {
-	case membership.Minority, membership.Isolated:
+	switch {
+	case cutOff && n.AwaitsReadmission():
+		problems = append(problems, Problem{Code: "partitioned", Args: map[string]string{"cause": "readmission"}})
+	case cutOff:
 		problems = append(problems, Problem{Code: "partitioned"})
-	case membership.Degraded:
+	case view.Condition() == membership.Degraded:
 		problems = append(problems, Problem{Code: "degraded"})
 	}
 	if n.detector.Congested() {

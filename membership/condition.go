@@ -114,10 +114,10 @@ func (c *Core) conditionNow() (Condition, reason.Reason) {
 	switch n := c.census(); {
 	case n.others == 0 && n.stableOthers > 0:
 		return Isolated, reason.Isolated{Others: n.stableOthers}
+	case c.readmissionOverdue(), c.Returning() && n.reachable.minority():
+		return Minority, reason.NotReadmitted
 	case n.reachable.minority():
 		return Minority, reason.Minority{Reachable: n.reachable.members, Stable: n.reachable.of}
-	case c.readmissionOverdue():
-		return Minority, reason.NotReadmitted
 	case c.local.health >= c.cfg.DegradedScore:
 		return Degraded, reason.Degraded{Score: c.local.health}
 	case c.local.slow:

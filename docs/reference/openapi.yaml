@@ -2445,6 +2445,10 @@ components:
         profile:
           description: One of `lan`, `wan`, `local`.
           type: string
+        readmission:
+          allOf:
+          - $ref: '#/components/schemas/Readmission'
+          description: Present while the node has returned after a stop, and waits for missing members.
         ready:
           description: As in GET /readyz.
           type: boolean
@@ -3546,6 +3550,17 @@ components:
       - ready
       - reason
       - condition
+      type: object
+    Readmission:
+      properties:
+        missing:
+          description: The members that have failed, or have not been seen since the restart. The member list may
+            lack them.
+          items:
+            type: string
+          type: array
+      required:
+      - missing
       type: object
     ReleaseClaim:
       example:

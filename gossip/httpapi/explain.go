@@ -341,7 +341,7 @@ func (s *story) removed() {
 func (s *story) reservations() {
 	switch s.why.Condition {
 	case membership.Minority.String(), membership.Isolated.String():
-		s.say("But %s reaches few others or none (%s): it may itself be the one that is cut off.", s.why.Node, s.why.Condition)
+		s.say("But %s is not part of a majority (%s): it may itself be the one that is cut off.", s.why.Node, s.why.Condition)
 	case membership.Degraded.String():
 		s.say("But %s is degraded, so its findings may be late.", s.why.Node)
 	}

@@ -77,9 +77,34 @@ func (s *Server) newestEvent(view *membership.View) string {
 	return eventID(s.cfg.Node.Info().Epoch, view.Changes())
 }
 
+func (s *Server) readmission() *Readmission {
+	node, ok := s.cfg.Node.(interface {
+		AwaitsReadmission() bool
+		Problems() []gossip.Problem
+	})
+	if !ok || !node.AwaitsReadmission() {
+		return nil
+	}
+	pending, missing := false, []string{}
+	for _, p := range node.Problems() {
+		switch p.Code {
+		case "readmission_pending":
+			pending = true
+		case "member_failed", "member_missing":
+			missing = append(missing, p.Args["member"])
+		}
+	}
+	if !pending {
+		return nil
+	}
+	slices.Sort(missing)
+	return &Readmission{Missing: slices.Compact(missing)}
+}
+
 func (s *Server) getInfo(w http.ResponseWriter, r *http.Request) error {
 	info := toInfo(s.cfg.Node.Info(), s.now())
 	info.Version = s.cfg.Version
+	info.Readmission = s.readmission()
 	if s.cfg.Seeds != nil {
 		info.Seeds = strings.Join(s.cfg.Seeds(), ",")
 	}

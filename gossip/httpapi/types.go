@@ -131,6 +131,14 @@ type Info struct {
 	Features FeatureList `json:"features"`
 	// Digest sums up the node's view; absent with sync.digest off.
 	Digest *Digest `json:"digest,omitempty"`
+	// Readmission is set while the node has the problem readmission_pending.
+	Readmission *Readmission `json:"readmission,omitempty"`
+}
+
+// Readmission is the wait of a node that has returned after a stop.
+type Readmission struct {
+	// Missing names the members that have failed, or have not been seen since the restart. The member list may lack them.
+	Missing []string `json:"missing"`
 }
 
 // Digest is a checksum of the live members in a node's view.

@@ -197,6 +197,7 @@ fields:
     name: The member.
     pruned: The request's `prune`.
   Info:
+    readmission: Present while the node has returned after a stop, and waits for missing members.
     name: The node's name.
     cluster: The cluster's name, which may be empty.
     profile: One of `lan`, `wan`, `local`.
@@ -224,6 +225,8 @@ fields:
     left: Members that have left.
   Detector:
     settings: The values in effect of `detector`, `probe.*`, `suspicion.*` and `verdict.*`, as text by key.
+  Readmission:
+    missing: The members that have failed, or have not been seen since the restart. The member list may lack them.
   Digest:
     last_agreed: When a probed peer last had the same digest.
     last_differed: When a probed peer last had a different digest.

@@ -29,7 +29,7 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 	"readmission_pending": {Severity: component.Advice, PerNode: true,
 		Message: "since a stop, readmission is pending for $nodes; start the missing members, " +
 			"or force-leave those that are gone for good",
-		Command: "heartbeat members --state failed", RunOn: "$node"},
+		Command: missingCommand, RunOn: "$node"},
 	"address_unreachable": {Severity: component.Critical, PerNode: true,
 		Message: "gossip with $nodes does not work: $reason", Command: "heartbeat info", RunOn: "$node"},
 	"degraded": {Severity: component.Advice, PerNode: true,
@@ -144,6 +144,9 @@ func (f *Finding) describe(self string) {
 	e := lookup(f.Code)
 	if f.Code == "member_failed" && f.Args["probation_left"] != "" {
 		e.Message = probationMessage
+	}
+	if f.Code == "partitioned" && f.Args["cause"] == "readmission" {
+		e.Message, e.Command = notReadmittedMessage, missingCommand
 	}
 	value := func(name string) string {
 		switch {

@@ -6,6 +6,14 @@ import (
 	"strings"
 )
 
+const (
+	// notReadmittedMessage is that of the problem partitioned at a node which may well reach most members.
+	notReadmittedMessage = "no majority at $nodes since a stop, because the missing members may have kept running " +
+		"as the cluster; session releases and events --failed-for are on hold"
+	// missingCommand also lists the missing members that are not in the view.
+	missingCommand = "heartbeat force-leave --state failed --dry-run"
+)
+
 // ReadmissionHeadline names the members that the surveying node waits for after a stop, or returns "". Only an operator
 // can know whether they are gone for good.
 func (s *Survey) ReadmissionHeadline() string {

@@ -117,7 +117,7 @@ func eventLine(term *terminal, ev httpapi.Event) string {
 
 func conditionText(condition string) string {
 	if condition == "minority" {
-		return "this node reaches only a minority"
+		return "this node is not part of a majority"
 	}
 	return "this node is " + clean(condition)
 }

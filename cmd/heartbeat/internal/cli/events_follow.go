@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,8 +25,9 @@ type following struct {
 	members   func(httpapi.Member) bool
 	initial   bool // begin with the current members
 	failedFor time.Duration
-	gap       func(reason string) // reports missing events when --kind hides the notice
-	lasting   *eventhook.Lasting  // nil: failures are told at once
+	note      func(text string)  // writes to stderr
+	holding   bool               // the user knows that lasting holds all failures
+	lasting   *eventhook.Lasting // nil: failures are told at once
 	tell      func(context.Context, httpapi.Event) error
 	failed    int // runs of the program that failed
 	now       func() time.Time
@@ -56,7 +58,7 @@ func (a *app) readFollowing(c *cli.Context) (*following, error) {
 	if c.IsSet("follow") {
 		f.opts.NoFollow = !c.Bool("follow")
 	}
-	f.gap = func(reason string) { a.note("%s", clean(reason)) }
+	f.note = func(text string) { a.note("%s", clean(text)) }
 	if f.kinds, err = eventKinds(c.StringSlice("kind")); err != nil {
 		return nil, err
 	}
@@ -210,6 +212,7 @@ func (f *following) run(ctx context.Context, api *httpapi.Client) error {
 	}()
 	for idle := time.Tick(idleBeat); ; {
 		f.loop.Renew(requestTime)
+		f.noteHolding(ctx, api)
 		select {
 		case <-idle:
 		case ev, more := <-events:
@@ -230,6 +233,24 @@ func (f *following) run(ctx context.Context, api *httpapi.Client) error {
 	}
 }
 
+// noteHolding says once that --failed-for reports nothing while the agent is not connected, and once when that ends.
+func (f *following) noteHolding(ctx context.Context, api *httpapi.Client) {
+	if f.lasting == nil || f.holding == f.lasting.Suspended() {
+		return
+	}
+	if f.holding {
+		f.holding = false
+		f.note("the agent is connected again, and --failed-for counts from now")
+		return
+	}
+	f.holding = true
+	cause := ""
+	if info, err := api.Info(ctx); err == nil {
+		cause = conditionNote(info, info.Name, info.Condition)
+	}
+	f.note("--failed-for is holding failure events: " + cmp.Or(cause, "the agent is degraded or has no majority"))
+}
+
 func (f *following) take(ctx context.Context, api *httpapi.Client, ev httpapi.Event) error {
 	if f.lasting != nil {
 		if ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset {
@@ -248,7 +269,7 @@ func (f *following) pass(ctx context.Context, ev httpapi.Event) error {
 	passes := len(f.kinds) == 0 || slices.Contains(f.kinds, ev.Kind)
 	switch {
 	case (ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset) && !passes:
-		f.gap(ev.Reason)
+		f.note(ev.Reason)
 	case ev.Member != nil:
 		passes = passes && f.service == "" && f.members(*ev.Member)
 	case ev.Service != nil:

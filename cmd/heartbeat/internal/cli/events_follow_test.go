@@ -51,7 +51,7 @@ func TestEventFilters(t *testing.T) {
 			t.Fatal(err)
 		}
 		var told []string
-		f := following{kinds: kinds, service: service, members: members, gap: func(string) {}, tell: func(_ context.Context, ev httpapi.Event) error {
+		f := following{kinds: kinds, service: service, members: members, note: func(string) {}, tell: func(_ context.Context, ev httpapi.Event) error {
 			told = append(told, ev.Kind)
 			return nil
 		}}

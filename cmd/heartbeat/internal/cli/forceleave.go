@@ -17,7 +17,8 @@ func (a *app) forceLeaveCmd() *cli.Command {
 			"reach them. A node that is still running rejoins by itself.\n\n" +
 			"In a NAME, * matches any characters and ? matches one. Patterns, --state and --older-than\n" +
 			"select failed members, and with --prune also those that left. They never select a running\n" +
-			"member, and selecting none is not an error.",
+			"member, and selecting none is not an error. Members that the agent has waited for since a\n" +
+			"stop count as failed.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "prune", Usage: "also remove them from the member list"},
 			&cli.StringFlag{Name: "state", Usage: "only members in this `STATE`: failed, or with --prune left"},

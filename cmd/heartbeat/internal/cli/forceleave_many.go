@@ -58,13 +58,20 @@ func selectDeparted(c *cli.Context, api *httpapi.Client) ([]string, error) {
 	if len(patterns) == 0 {
 		patterns = []string{"*"}
 	}
+	info, err := api.Info(c.Context)
+	if err != nil {
+		return nil, err
+	}
 	selected := make(map[string]bool)
 	for _, pattern := range patterns {
 		view, err := api.Members(c.Context, httpapi.Filter{Name: pattern})
 		if err != nil {
 			return nil, err
 		}
-		members := view.Members
+		members, err := withMissing(view, info.Readmission, pattern)
+		if err != nil {
+			return nil, err
+		}
 		if i := slices.IndexFunc(members, func(m httpapi.Member) bool { return m.Name == pattern }); i >= 0 {
 			members = members[i : i+1] // a name may contain * or ?
 		} else if !strings.ContainsAny(pattern, "*?") {
@@ -77,6 +84,27 @@ func selectDeparted(c *cli.Context, api *httpapi.Client) ([]string, error) {
 		}
 	}
 	return slices.Sorted(maps.Keys(selected)), nil
+}
+
+// withMissing returns the listed members, and as failed those that match the pattern and that the agent waits for. An
+// agent that is alone since a stop does not list them. Their age is unknown, so --older-than selects none.
+func withMissing(view *httpapi.Members, wait *httpapi.Readmission, pattern string) ([]httpapi.Member, error) {
+	if wait == nil {
+		return view.Members, nil
+	}
+	matches, err := httpapi.Filter{Name: pattern}.Matcher()
+	if err != nil {
+		return nil, err
+	}
+	members := view.Members
+	for _, name := range wait.Missing {
+		missing := httpapi.Member{Name: name, State: membership.Failed.String(), Since: view.At}
+		listed := slices.ContainsFunc(view.Members, func(m httpapi.Member) bool { return m.Name == name })
+		if !listed && matches(missing) {
+			members = append(members, missing)
+		}
+	}
+	return members, nil
 }
 
 func (a *app) forceLeaveMany(c *cli.Context, api *httpapi.Client) error {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -288,6 +289,10 @@ func conditionNote(info *httpapi.Info, node, condition string) string {
 	all := seen + info.Members.Suspect + info.Members.Failed
 	node = clean(node)
 	cutOff := condition == "minority" || condition == "isolated"
+	if cutOff && info.Readmission != nil {
+		missing := cmp.Or(clean(listed(info.Readmission.Missing)), "members")
+		return fmt.Sprintf("%s has waited since a stop for %s, which may still be running: see `heartbeat status`", node, missing)
+	}
 	if cutOff && seen == all { // after a restart, the missing members are not in its list
 		return node + " has not reached enough of the members that it knew before: it may be cut off itself"
 	}

@@ -72,6 +72,9 @@ func (l *Lasting) condition(condition string, at time.Time) {
 	}
 }
 
+// Suspended reports whether no failure can become due, because the node is not connected.
+func (l *Lasting) Suspended() bool { return l.connected.IsZero() }
+
 // Due returns the failures that have lasted long enough by now, and no longer holds them.
 func (l *Lasting) Due(now time.Time) []httpapi.Event {
 	var due []httpapi.Event

@@ -29,6 +29,59 @@ func TestMostMembersSufficeAfterAFullStop(t *testing.T) {
 	eventually(t, n1.says(0, "status", "no problems"))
 }
 
+// obey runs the command that ends the first line of status.
+func (a *agent) obey() {
+	out, _, _ := heartbeat(a.t, nil, "--address", a.api, "status")
+	headline, _, _ := strings.Cut(out, "\n")
+	_, command, found := strings.Cut(headline, "run: heartbeat ")
+	if !found {
+		a.t.Fatalf("status names no command:\n%s", out)
+	}
+	a.succeed(strings.Fields(command)...)
+}
+
+func TestCommandOfStatusEndsTheWaitOfALoneNode(t *testing.T) {
+	t.Parallel()
+	agents, addrs := webHosts(t, 5)
+	startWithSeeds(t, agents, addrs[:1])
+	n1 := agents[0]
+	n1.restart(func() {
+		for _, a := range agents[1:] {
+			a.crash()
+		}
+	})
+	eventually(t, n1.says(1, "status", "waiting since a stop for n2", "--state failed"))
+	wantIn(t, n1.succeed("force-leave", "--dry-run", "n2", "n3"), "n2\nn3\n")
+	wantIn(t, n1.succeed("force-leave", "--older-than", "1h"), "0 members")
+	n1.obey()
+	eventually(t, n1.says(0, "status", "no problems"))
+}
+
+func TestWaitForTheLastHostGivesItsCause(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	agents, addrs := webHosts(t, 5)
+	startWithSeeds(t, agents, addrs)
+	for _, a := range agents[:4] {
+		if err := a.stop(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	agents[4].crash()
+	for _, a := range agents[:4] {
+		a.start()
+	}
+	n1 := agents[0]
+	eventually(t, n1.says(1, "status", "waiting since a stop for n5,", "no majority at n1"))
+	eventually(t, n1.says(0, "members", "n1 has waited since a stop for n5,"))
+	_, notes, _ := heartbeat(t, nil, "--address", n1.api, "events", "--failed-for", "1s", "--follow=false")
+	if strings.Count(notes, "holding failure events: n1 has waited since a stop for n5") != 1 {
+		t.Errorf("events --failed-for says:\n%s", notes)
+	}
+	n1.obey()
+	eventually(t, n1.says(0, "status", "no problems"))
+}
+
 func TestAgentRefusesFilesThatItMayNotOpen(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
