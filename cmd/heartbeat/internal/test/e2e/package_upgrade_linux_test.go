@@ -19,8 +19,8 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 	testtier.System(t)
 	source, old := buildCommit(t, lastRelease)
 	oldPackages := t.TempDir()
-	buildPackagesFrom(t, source, old, oldPackages, "0.7.0")
-	tutorial, err := os.ReadFile(filepath.Join(source, "docs/tutorial.md"))
+	buildPackagesFrom(t, source, old, oldPackages, "0.8.0")
+	tutorial, err := os.ReadFile(filepath.Join(source, "docs/start/three-hosts.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ func TestUpgradeKeepsServicesLeadsAndSessions(t *testing.T) {
 
 func TestUpgradeFromOlderReleases(t *testing.T) {
 	testtier.System(t)
-	for _, commit := range []string{firstWithServices, "1c039c08", "ddfbeb0", "f580952"} {
+	for _, commit := range []string{firstWithServices, "1c039c08", "ddfbeb0", "f580952", "516999db"} {
 		t.Run(commit, func(t *testing.T) {
 			_, old := buildCommit(t, commit)
 			t.Parallel()

@@ -29,7 +29,7 @@ const oldest = "6bfede0"
 const firstWithServices = "f3e54e8"
 
 // lastRelease is a commit of the release before this one.
-const lastRelease = "516999db"
+const lastRelease = "4767ec90"
 
 // oldProgram builds the oldest program.
 func oldProgram(t *testing.T) string {

@@ -1,0 +1,5 @@
+package agent
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

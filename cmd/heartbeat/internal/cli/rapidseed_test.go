@@ -1,0 +1,5 @@
+package cli
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

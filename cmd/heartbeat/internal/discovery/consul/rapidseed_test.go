@@ -1,0 +1,5 @@
+package consul
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

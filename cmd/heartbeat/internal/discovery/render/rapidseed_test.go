@@ -1,0 +1,5 @@
+package render
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

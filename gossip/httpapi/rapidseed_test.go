@@ -1,0 +1,5 @@
+package httpapi
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

@@ -1,0 +1,5 @@
+package board
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

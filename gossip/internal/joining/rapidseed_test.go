@@ -1,0 +1,5 @@
+package joining
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

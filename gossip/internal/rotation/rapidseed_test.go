@@ -1,0 +1,5 @@
+package rotation
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

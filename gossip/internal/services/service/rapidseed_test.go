@@ -1,0 +1,5 @@
+package service
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

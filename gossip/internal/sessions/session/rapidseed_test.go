@@ -1,0 +1,5 @@
+package session
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

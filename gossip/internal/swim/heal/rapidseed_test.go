@@ -1,0 +1,5 @@
+package heal
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

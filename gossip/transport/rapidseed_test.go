@@ -1,0 +1,5 @@
+package transport
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

@@ -1,0 +1,5 @@
+package wire
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

@@ -1,0 +1,5 @@
+package membership
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

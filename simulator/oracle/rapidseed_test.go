@@ -1,0 +1,5 @@
+package oracle
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

@@ -1,0 +1,5 @@
+package scenario
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }

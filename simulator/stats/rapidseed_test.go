@@ -1,0 +1,5 @@
+package stats
+
+import "heartbeat/simulator/testtier"
+
+func init() { testtier.FixPropertySeed() }
