@@ -46,7 +46,7 @@ func main() {
 	more := flag.Int("more", 1, "run this many `times` the default seeds: 15 up to 10 nodes, 10 up to 30, and 2 above")
 	only := flag.String("only", "", "run only the situations whose name matches this `regexp`, and draw no plots")
 	out := flag.String("out", "reports/compare", "`directory` for results, scenarios and table.md")
-	images := flag.String("images", "docs/images", "`directory` for the plots")
+	images := flag.String("images", "reports/compare", "`directory` for the plots")
 	jobs := flag.Int("jobs", 0, "`number` of concurrent runs (default: one per core)")
 	against := flag.String("against", "", "compare with this earlier `build`, a Git revision or an executable, instead of memberlist")
 	flag.Parse()

@@ -43,12 +43,14 @@ func main() {
 	flag.StringVar(&r.fail, "out", "reports/topologies", "`directory` for the scenarios in which heartbeat errs")
 	faults := flag.String("faults", "cut,reject", "how links fail: `cut` drops packets, reject refuses them")
 	every := flag.Int("every", 1, "run only every `n`th topology")
+	replayer := flag.String("simulator", "bin/"+simulator.ReplayerName, "`executable` for exact replay")
+	targets := flag.Bool("targets", true, "fail if heartbeat misses a target")
 	flag.Parse()
 	self, err := os.Executable()
 	check(err)
 	r.opts.Child = []string{self, "child"}
-	if _, err := os.Stat("bin/" + simulator.ReplayerName); err == nil {
-		r.opts.Replayer = "bin/" + simulator.ReplayerName
+	if _, err := os.Stat(*replayer); err == nil {
+		r.opts.Replayer = *replayer
 	}
 
 	classes := map[bool][]topology{}
@@ -57,7 +59,8 @@ func main() {
 			classes[t.oneRelay()] = append(classes[t.oneRelay()], t)
 		}
 	}
-	fmt.Print("| Links | Topologies | Measure | heartbeat | memberlist |\n|---|---|---|--:|--:|\n")
+	fmt.Print("| Links | Topologies (heartbeat / memberlist) | Runs with a verdict | Verdicts | " +
+		"Packets per node and second | Seconds to detect a dead host |\n|---|---|--:|--:|--:|--:|\n")
 	met := true
 	for fault := range strings.SplitSeq(*faults, ",") {
 		for _, oneRelay := range []bool{true, false} {
@@ -66,17 +69,16 @@ func main() {
 			if !oneRelay {
 				class, allowed = "others", theirs.verdicts/10
 			}
-			row := func(measure string, text func(tally) string) {
-				fmt.Printf("| %s | %d %s | %s | %s | %s |\n", fault, len(classes[oneRelay]), class, measure, text(ours), text(theirs))
-			}
-			row("runs with a verdict", func(t tally) string { return fmt.Sprintf("%d of %d", t.wrongRuns, t.runs) })
-			row("verdicts", func(t tally) string { return fmt.Sprint(t.verdicts) })
-			row("packets per node and second", func(t tally) string { return fmt.Sprintf("%.1f", t.packets/float64(t.runs)) })
-			row("seconds to detect a dead host", func(t tally) string { return fmt.Sprintf("%.1f", median(t.detection)) })
+			both := func(text func(tally) string) string { return text(ours) + " / " + text(theirs) }
+			fmt.Printf("| %s | %d %s | %s | %s | %s | %s |\n", fault, len(classes[oneRelay]), class,
+				both(func(t tally) string { return fmt.Sprintf("%d of %d", t.wrongRuns, t.runs) }),
+				both(func(t tally) string { return fmt.Sprint(t.verdicts) }),
+				both(func(t tally) string { return fmt.Sprintf("%.1f", t.packets/float64(t.runs)) }),
+				both(func(t tally) string { return fmt.Sprintf("%.1f", median(t.detection)) }))
 			met = met && ours.verdicts <= allowed && median(ours.detection) <= 1.2*median(theirs.detection)
 		}
 	}
-	if !met {
+	if *targets && !met {
 		log.Fatalf("a target is missed: no verdict with one relay, a tenth of memberlist's in the others, "+
 			"and 1.2 times its detection time; the scenarios with a verdict are in %s", r.fail)
 	}

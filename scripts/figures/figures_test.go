@@ -1,0 +1,73 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+// rewrite returns a page after one of its figures has been written.
+func rewrite(t *testing.T, page, name string) (string, error) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "page.md")
+	if err := os.WriteFile(path, []byte(page), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	err := figure{path, name, "new\n"}.write("label")
+	return read(t, path), err
+}
+
+func TestWriteReplacesOnlyItsFigure(t *testing.T) {
+	const (
+		begin = "text\n<!-- figure: a -->"
+		end   = "<!-- end of figure: a -->\n<!-- figure: ab -->other<!-- end of figure: ab -->\n"
+		want  = begin + "\n\nnew\n\nlabel\n\n" + end
+	)
+	for _, page := range []string{begin + "old" + end, want} {
+		if got, err := rewrite(t, page, "a"); err != nil || got != want {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
+	}
+	for _, broken := range []string{begin, end, end + begin, want + want} {
+		if got, err := rewrite(t, broken, "a"); err == nil || got != broken {
+			t.Errorf("%q became %q, with the error %v", broken, got, err)
+		}
+	}
+}
+
+func TestEveryPartHasItsPlace(t *testing.T) {
+	for _, p := range parts {
+		if _, err := rewrite(t, read(t, "../../"+measurements), p.name); err != nil {
+			t.Error(err)
+		}
+	}
+	for _, name := range []string{"detection", "load"} {
+		if _, err := rewrite(t, read(t, "../../"+readme), name); err != nil {
+			t.Error(err)
+		}
+	}
+	if _, err := selectParts([]string{"load", "lode"}); err == nil {
+		t.Error("an unknown part was accepted")
+	}
+}
+
+func TestReadmeCopiesTheComparison(t *testing.T) {
+	_, table, _ := strings.Cut(read(t, "../../"+measurements), "<!-- figure: detection -->")
+	want, err := evidence(table)
+	if err != nil || !strings.Contains(read(t, "../../"+readme), want) {
+		t.Errorf("the README lacks this table (%v); run make figures PARTS=detection:\n%s", err, want)
+	}
+	if _, err := evidence(strings.ReplaceAll(table, "A process is killed", "Renamed")); err == nil {
+		t.Error("a missing row was accepted")
+	}
+}

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/result"
+)
+
+func idleLoad(p programs) ([]figure, error) {
+	dir := filepath.Join(p.out, "load")
+	_, err := p.output("heartbeat", "simulate", "load", "--nodes", "10,30,100,1000", "--faults", "none", "--out", dir)
+	if err != nil {
+		return nil, err
+	}
+	data, err := os.ReadFile(filepath.Join(dir, "load.json"))
+	if err != nil {
+		return nil, err
+	}
+	var curve result.LoadCurve
+	if err := json.Unmarshal(data, &curve); err != nil {
+		return nil, err
+	}
+	if curve.Partial {
+		return nil, errors.New("simulate load was interrupted: run this part again")
+	}
+	all := header(0, "Nodes", "Packets per second", "Bytes per second, with headers", "Packets of all-to-all heartbeats")
+	excerpt := all
+	for _, point := range curve.Points {
+		line := fmt.Sprintf("| %d | %.2f | %.0f | %.1f |\n",
+			point.Nodes, point.UDP.PacketsOut+point.TCP.PacketsOut, wireBytes(point.UDP, point.TCP), point.AllToAll)
+		all += line
+		if point.Nodes <= 100 { // the sizes of the README's command
+			excerpt += line
+		}
+	}
+	return []figure{{measurements, "load", all}, {readme, "load", excerpt}}, nil
+}
+
+// wireBytes is the number of bytes that a node sends per second, with headers.
+func wireBytes(udp, tcp oracle.Rates) oracle.Number {
+	return udp.BytesOut + udp.PacketsOut*fabric.UDPOverhead + tcp.BytesOut + tcp.PacketsOut*fabric.TCPOverhead
+}
+
+func lostThird(p programs) ([]figure, error) {
+	text := header(0, "Nodes", "Runs", "A dead third is failed in all views", "Its kilobytes, median",
+		"Both sides know a split", "It has healed", "False positives")
+	for _, size := range []struct{ nodes, runs int }{{100, 5}, {300, 3}, {1000, 1}} {
+		seeds := fmt.Sprint("1-", size.runs)
+		nodes := fmt.Sprint("nodes=", size.nodes)
+		dies, err := p.scenario("third-dies", seeds, nodes)
+		if err != nil {
+			return nil, err
+		}
+		splits, err := p.scenario("third-splits", seeds, nodes)
+		if err != nil {
+			return nil, err
+		}
+		text += fmt.Sprintf("| %d | %d | %s | %.0f | %s | %s | %d |\n", size.nodes, size.runs,
+			slowest(dies, "settled"), medianKilobytes(dies), slowest(splits, "full_partition_detection"),
+			slowest(splits, "settled"), falsePositives(dies)+falsePositives(splits))
+	}
+	return []figure{{measurements, "third", text}}, nil
+}
+
+func slowest(r *result.Result, name string) string {
+	i := slices.IndexFunc(r.Summary.Times, func(t oracle.TimeSummary) bool { return t.Name == name })
+	longest := r.Summary.Times[i].Max
+	if longest.Never() {
+		return "not within the run"
+	}
+	return fmt.Sprintf("%.1f s", longest)
+}
+
+func medianKilobytes(r *result.Result) oracle.Number {
+	var all []oracle.Number
+	for _, run := range r.Runs {
+		all = append(all, wireBytes(run.Load.UDP, run.Load.TCP)*run.End/1000)
+	}
+	slices.Sort(all)
+	return all[len(all)/2]
+}
+
+func falsePositives(r *result.Result) (n int) {
+	for _, run := range r.Runs {
+		n += run.Verdicts.False()
+	}
+	return n
+}
+
+func capacity(p programs) ([]figure, error) {
+	text := header(1, "Limit", "heartbeat: runs that recover", "Wrong verdicts",
+		"memberlist: runs that recover", "Wrong verdicts")
+	for _, limit := range []string{"cpu=0.5%", "cpu=0.4%", "cpu=0.32%", "uplink=400kbit"} {
+		cells := []string{"`" + limit + "`"}
+		for _, settings := range [][]string{{limit}, {limit, "detector=upstream"}} {
+			r, err := p.scenario("capacity", "71-76", settings...)
+			if err != nil {
+				return nil, err
+			}
+			var recovered, verdicts int
+			for _, run := range r.Runs {
+				if run.Load.FinalPackets <= 2*run.Load.IdlePackets {
+					recovered++
+				}
+				verdicts += run.Verdicts.Sum() // no node stops, so every verdict is wrong
+			}
+			cells = append(cells, fmt.Sprintf("%d of %d", recovered, len(r.Runs)), fmt.Sprint(verdicts))
+		}
+		text += row(cells...)
+	}
+	return []figure{{measurements, "capacity", text}}, nil
+}
