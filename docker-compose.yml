@@ -1,14 +1,5 @@
-# A cluster of five nodes, n1 to n5, for Compose 1.29 and later. docs/simulate/compose.md lists the HB_* variables.
-#
-#   docker compose up -d n1 n2 n3 n4 n5     build the image and start the cluster
-#   docker compose up -d --scale node=3 node          add three nodes
-#   docker compose run --rm fault partition n1,n2 n4,n5 --for 10m --detach
-#   docker compose exec n1 heartbeat members          n4 and n5 are alive (via n3)
-#   docker compose run --rm fault partition n1,n2 n3,n4,n5 --for 5m --detach
-#   docker compose run --rm partitions      show both sides
-#   docker compose up ui                    print the URL of the web UI
-#   docker compose run --rm fault clear     heal the partition
-#   docker compose run --rm simulate three-faults     run a scenario on a separate cluster
+# A cluster of five nodes, n1 to n5, for Compose 1.29 and later. docs/reference/compose.md lists the HB_* variables.
+# Start it with `docker compose up -d n1 n2 n3 n4 n5`. The README and docs/start/tutorial.md go on to partition it.
 
 x-image: &image
   image: ${HB_IMAGE:-heartbeat:local}

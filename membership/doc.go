@@ -35,25 +35,24 @@
 //
 // # Rules
 //
-// Code, tests and docs/start/how-it-works.md cite these numbers.
+// Code and tests cite these numbers. docs/start/how-it-works.md has the full text.
 //
-//  1. An accusation makes a member suspect, and its refutation makes it alive.
-//  2. An answer counts on any path (direct, through relays or by TCP), however late it comes.
-//  3. Witnesses probe a suspect. They testify if it is silent, and abstain if most controls are silent too.
-//  4. A quorum of testimonies and this node's own probe make a suspect unreachable. Silence needs a majority, and a
-//     suspect that shows life gets time to answer.
-//  5. A suspect that shows life is sent the accusation, and a stale accusation is answered with the refutation.
-//  6. The timeout follows the evidence: the host is silent, the process still sends, or it is stalled.
-//  7. A refusal or a handshake speaks only for its path. A quorum of refusals shortens the timeout.
-//  8. A verdict needs a quorum, the timeout, and a final probe of this node that has just gone unanswered.
-//  9. Without a quorum, memberlist's report of a failure is held back until three probes confirm it.
-//  10. A node that most members do not answer reports that, and fails them only after the longest suspicion.
-//  11. A quorum of witnesses puts a member on probation if it refutes but answers few pings.
-//  12. A member that fails again soon after its return comes back on probation.
-//  13. One scheduler, the owner's, bounds the packets and sockets of all this. Congestion lowers the bound.
-//  14. Six suspects at once are one event: the rounds of a gossiped roll stand in for witnesses and refutations.
-//  15. A probe that was postponed or dropped is no evidence. During congestion, accusations and verdicts wait longer.
-//  16. A member that is listed by outdated news is unverified: it is probed, and not gossiped until it answers.
+//  1. Suspicion and refutation.
+//  2. Any path counts.
+//  3. Witnesses and their controls.
+//  4. A quorum makes a suspect unreachable.
+//  5. Refutations travel directly too.
+//  6. The evidence selects the timeout.
+//  7. One refusal does not prove a crash.
+//  8. The verdict.
+//  9. Verdicts without a quorum.
+//  10. Minority and isolation.
+//  11. Probation after heavy loss.
+//  12. Probation after repeated failures.
+//  13. One budget.
+//  14. Mass failures.
+//  15. Local health.
+//  16. Outdated news.
 //
 // # From an input to a verdict
 //

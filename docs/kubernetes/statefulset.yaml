@@ -77,6 +77,8 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         # Replace the image, and the command after "--", with your own. That command runs in one pod at a time.
+        # Your image needs the static binary. Add this to its Dockerfile:
+        #   COPY --from=heartbeat:local /heartbeat /heartbeat
         - name: app
           image: heartbeat:local
           command: [/heartbeat, lead, run, worker, --, /heartbeat, events]

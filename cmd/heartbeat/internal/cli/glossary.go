@@ -17,7 +17,9 @@ const glossaryTopic = `Membership
   testimony      a witness's report that only the accused member was silent
   unreachable    the early signal: a quorum of witnesses and the node's own
                  probe got no answer; it is taken back when the member answers
-  verdict        a node's decision that an unreachable member has failed
+  verdict        a node's decision that an unreachable member has failed; SWIM
+                 calls it confirmation. A testimony is only evidence for it
+  lapsed         a suspicion that ended without a verdict or a refutation
   probation      flap damping: a member that fails again soon after recovering
                  stays failed until nobody has accused it for a while
   roll, round    in a mass failure, the gossiped list of the members that are
@@ -26,11 +28,21 @@ const glossaryTopic = `Membership
                  a probe of all members by a node that gets few answers
   condition      a node's opinion of itself: connected, degraded (slow), in a
                  minority, or isolated
+  stable view    the members that have been alive for 30 s and have not left
+  majority       most of the last stable view; unrelated to the majority of
+                 the voters, which leader election needs
+  budget         the bound on the packets and sockets of a node's detector
+  congested      a node that finds itself or its network overloaded; it
+                 lowers its budget and waits longer
+  digest         a summary of a view, by which nodes find that they differ
   healing        probing failed members and seeds to end a partition
   readmission    the step by which a member that had stopped counts toward the
                  majority again
   frozen host    a host that is suspended, kernel included, as in a VM snapshot
-  stalled        a paused process on a host that still accepts connections
+                 (the simulator's results also call a paused or slow process
+                 frozen)
+  stalled        a paused process on a host that still accepts connections:
+                 the simulator's fault pause. Its fault stall is a slow node
   journal        a node's record of the evidence behind its view
   board, slot    a node's gossiped state, and one entry of it
   announcement   a short text that a node publishes under a key
@@ -73,7 +85,9 @@ Simulator
                  the number that fixes a run's random choices
   engine         what runs a scenario: virtual time, namespaces or containers;
                  in journals and metrics, the memberlist library
-  arm            one configuration in a comparison
+  arm            one configuration in a comparison. The arms memberlist and
+                 verdicts never heal a split; a node with the setting
+                 detector=memberlist or detector=verdicts does
   oracle         the judge that compares each view with what really happened
   false positive a verdict about a member that runs and is reachable; also
                  spelled false alarm

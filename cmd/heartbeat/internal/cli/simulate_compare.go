@@ -20,7 +20,7 @@ func (a *app) simulateCompareCmd() *cli.Command {
 			"swim (memberlist without Lifeguard), replacement (heartbeat/gossip/memberlist), verdicts\n" +
 			"(heartbeat without partition healing or digests) and heartbeat (all defaults). An arm\n" +
 			"can also be another scenario; if it has the same steps, each seed produces the same\n" +
-			"crashes. Use at least 20 seeds, because with few seeds only very large differences\n" +
+			"crashes. Use at least 12 seeds, because with few seeds only very large differences\n" +
 			"are statistically significant. The exit code is 0 if all runs finished.",
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "arm",

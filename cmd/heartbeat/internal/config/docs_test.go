@@ -67,6 +67,8 @@ written 1000, 1_000, 1e3 or 0x3e8, and booleans true, yes, on or 1 and their opp
 file is YAML 1.2 without merge keys, in UTF-8, UTF-16 or UTF-32, with any line endings. An ambiguous value causes either
 an error that shows the correct form, or a note in the agent's log and in ` + "`heartbeat config check`" + `.
 
+At most 100 problems are listed at a time. In any YAML file, expanding the aliases (*name) may add at most 4 MiB.
+
 ` + "`heartbeat reload`" + ` or SIGHUP applies the settings marked "yes" under reload. Other changes need a restart, and both the
 command and the agent's log list them.
 
