@@ -129,6 +129,17 @@ func TestOverduePredecessorIsProbed(t *testing.T) {
 	})
 }
 
+// A dead host whose predecessor is slow would otherwise be found only by chance.
+func TestCongestedNodeKeepsItsTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, local := &prober{view: viewOf(t, 5)}, health.New(time.Second, time.Second/2)
+		local.NoteRefutations(time.Now().Add(time.Minute))
+		if probed := p.run(t, NewRing(p, local, "n1", time.Second, round), 11*time.Second); len(probed) < 5 {
+			t.Errorf("probed in 11 s: %v", probed)
+		}
+	})
+}
+
 func TestWhoHasLeftProbesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &prober{view: viewOf(t, 5), left: true}
