@@ -92,3 +92,31 @@ func TestMemberThatTakesNoPartLearnsOfAMassFailure(t *testing.T) {
 		f.awaitFailed(f.nodes, 8, 45*time.Second)
 	})
 }
+
+func TestChangedTagAtMostDoublesTheCostOfHealing(t *testing.T) {
+	testtier.System(t)
+	healingBytes := func(changed ...int) (sent uint64) {
+		withZone(t, nil, func(t *testing.T, f *fleet, zone []*gossiptest.Host) {
+			f.net.Partition(zone...)
+			time.Sleep(15 * time.Second)
+			for _, i := range changed {
+				if _, err := f.nodes[i].UpdateTags(t.Context(), map[string]string{"role": "primary"}, nil); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(45 * time.Second)
+			before := f.net.BytesSent()
+			f.net.Heal()
+			time.Sleep(15 * time.Second)
+			sent = f.net.BytesSent() - before
+			f.awaitFailed(f.nodes, 0, time.Second)
+		})
+		return sent
+	}
+	unchanged := healingBytes()
+	for _, changed := range []int{1, 20} {
+		if sent := healingBytes(changed); sent > 2*unchanged {
+			t.Errorf("healing took %d bytes after a change of n%d, and %d without one", sent, changed+1, unchanged)
+		}
+	}
+}

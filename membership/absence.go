@@ -118,7 +118,7 @@ func (c *Core) applyMarks() (backlog bool) {
 		case c.version-start >= batchSize:
 			return true
 		case r.fact.state == Failed:
-			vouched := o.tagged || !c.movedLately(r) // the first rounds of a split do not compare tags
+			vouched := o.split || !c.movedLately(r) // in the first rounds, any answer is a mark: see mark
 			if mark == roll.Present && o.uniform && vouched {
 				returned = append(returned, r)
 			}

@@ -61,7 +61,7 @@
 // timeout.go turns the evidence into a deadline, spread.go passes it on, and decide.go says unreachable or failed.
 // member.go defines a member's phases. The rules produce structured reasons, which internal/reason turns into text.
 // heldback.go has rule 9, and isolation.go rule 10. During a mass failure (mass.go), round.go, roundprobe.go and
-// absence.go take the place of the witnesses.
+// absence.go take the place of the witnesses, and retagged.go keeps old tags from returning.
 //
 // # Who decides what
 //

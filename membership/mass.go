@@ -26,7 +26,6 @@ type massFailure struct {
 	until          time.Duration
 	killsUntil     time.Duration // a witness has recently been refused
 	waveUntil      time.Duration
-	splitUntil     time.Duration // many suspects have recently outlasted a round
 	returns        []comeback    // of different members, latest last; at most massSize
 	refusing       int           // suspects whose hosts have refused a witness, as of the open round
 	congestedUntil time.Duration // never while the owner is congested; 0 if it has not been

@@ -464,15 +464,21 @@ func TestEachSplitOverturnsOnce(t *testing.T) {
 	}
 }
 
-// Rule 14: the other side of a split may have reached its verdicts, although this one has not.
-func TestChangedTagsCountFromTheThirdRound(t *testing.T) {
-	z := loseThird(t, 20)
-	z.result = func(p *Probed) { p.Postponed = true }
-	z.step(Updated{Name: "n0", Tags: map[string]string{"role": "replica"}, Life: 1, Rolls: true})
-	for i, want := range []bool{false, false, true} {
-		z.pass(3 * time.Second)
-		if got := z.core.rounds.open.sheet.Disputed(); got != want || z.failed() > 0 {
-			t.Errorf("round %d: the rosters differ: %v; %d have failed", i+1, got, z.failed())
+// Rules 14 and 15: accusations, and answers that give no mark, would keep an overload going.
+func TestCongestedNodeReliesOnTheRoll(t *testing.T) {
+	for _, congested := range []bool{false, true} {
+		z := loseThird(t, 20)
+		z.step(Congested{Congested: congested})
+		z.result = func(p *Probed) { p.Postponed = true }
+		z.pass(7 * time.Second)
+		if got := z.core.rounds.open.split; got == congested {
+			t.Errorf("congested: %v; the third round counts as a split: %v", congested, got)
+		}
+		z.mark = roll.Present
+		z.pass(time.Second)
+		z.deliver(z.core.rounds.latest.Next())
+		if got := z.core.Pressure().RollReplacesGossip; got != congested {
+			t.Errorf("congested: %v; a round after the event replaces accusations: %v", congested, got)
 		}
 	}
 }

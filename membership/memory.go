@@ -20,7 +20,7 @@ func fresh(retention time.Duration) time.Duration { return retention - retention
 // first, for the user state of a push/pull. It costs O(n log n).
 func (c *Core) Records(now time.Time) []Record {
 	at := max(c.now, now.Sub(c.epoch))
-	var records []Record
+	records := slices.Grow([]Record(nil), len(c.table.rows)-c.table.counts[Alive]-c.table.counts[Suspect])
 	for _, r := range c.table.rows {
 		f := r.fact
 		age := max(0, at-f.since)

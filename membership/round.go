@@ -41,6 +41,7 @@ func (SendRoll) effect()              {}
 type rounds struct {
 	open         *round
 	latest       roll.Round
+	began        time.Duration // the first of the rounds that lead to the open one
 	due          time.Duration // of advanceRound, or never
 	judgedFor    time.Duration // the value of due when the condition was last judged
 	healsAt      time.Duration // the earliest time of the next round for failed members
@@ -49,6 +50,7 @@ type rounds struct {
 	check        confirmation
 	deaf         int  // rounds in a row in which a probe's control was silent
 	disputed     bool // the other side of a split has another roster, so some of its members need refutations
+	lasting      bool // many suspects have outlasted a round, or many members have failed
 	surveyed     bool // see noteUnmarked
 }
 
@@ -61,7 +63,7 @@ type round struct {
 	previous *round // nil if this one continues none
 	uniform  bool   // all members take part, so the roll can replace memberlist's gossip about them
 	trailing bool   // it continues an event that is over for this node
-	tagged   bool   // it is uniform, and its checksums include changed tags and addresses; see newSheet
+	split    bool   // it is uniform, and the other side of a partition may have reached its verdicts
 
 	done     map[*row]bool // this node has newer information than their marks
 	outside  int           // listed members that are known not to be present, as of the latest marks that have spread
@@ -73,9 +75,10 @@ type round struct {
 
 // roundGossip is this node's part in spreading a round's marks.
 type roundGossip struct {
-	sendAt time.Duration
-	turn   int
-	behind *row // it gets the next pages; random recipients alone would miss a few nodes in each round
+	sendAt    time.Duration
+	turn      int
+	announced int  // see announceChange
+	behind    *row // it gets the next pages; random recipients alone would miss a few nodes in each round
 
 	connected bool // this node has had a page or an answer; until then it is mute, because it may only be able to send
 	gotPage   bool
@@ -152,55 +155,34 @@ func (c *Core) beginFreshRound() {
 	c.beginRound(c.rounds.latest.Fresh(len(roster)), roster)
 }
 
-// newSheet sorts the roster. A member that has changed during a split enters the checksum as another process. Nodes
-// that missed the change then cannot restore its old tags, and it returns by its own alive message.
-func (c *Core) newSheet(number roll.Round, roster []*row) *roll.Sheet {
+// newSheet sorts the roster.
+func newSheet(number roll.Round, roster []*row) *roll.Sheet {
 	slices.SortFunc(roster, byHash)
-	processes, split := make([]roll.Process, len(roster)), c.splitBegan(roster)
+	processes := make([]roll.Process, len(roster))
 	for i, r := range roster {
 		processes[i] = roll.Process{Hash: r.hash, Life: r.life}
-		if r.past.changed > split {
-			processes[i].Life ^= uint32(r.print)
-		}
 	}
 	return roll.NewSheet(number, processes)
-}
-
-// splitBegan returns a time before the start of a split that lasts or is healing, or never. Other changes stay out of
-// the checksum, because gossip in flight would then hide marks in any mass failure.
-func (c *Core) splitBegan(roster []*row) time.Duration {
-	first, lost, healing := time.Duration(never), 0, false
-	if c.now < c.mass.splitUntil { // the other side may have reached its verdicts, although this one has not
-		first, healing = c.mass.splitUntil-togetherWithin, true
-	}
-	for _, r := range roster {
-		returned := r.past.back != 0 && c.now-r.past.back < togetherWithin
-		if r.past.fellAt != 0 && (r.fact.state == Failed || returned) {
-			first, lost, healing = min(first, r.past.fellAt), lost+1, healing || returned
-		}
-	}
-	if lost < massSize && !healing {
-		return never
-	}
-	return max(first-3*c.roundLength(), 0) // the first accusation comes after the cut
 }
 
 // beginRound replaces the open round, if there is one.
 func (c *Core) beginRound(number roll.Round, roster []*row) {
 	before := c.rounds.open
 	o := &round{
-		sheet: c.newSheet(number, roster), roster: roster, began: c.now, uniform: allTakePart(roster),
+		sheet: newSheet(number, roster), roster: roster, began: c.now, uniform: allTakePart(roster),
 		previous: before, roundProbes: roundProbes{probed: map[*row]bool{}}, done: map[*row]bool{},
 	}
 	eventOver := c.table.counts[Suspect] < massSize && c.table.counts[Failed] < massSize
-	o.trailing = eventOver && number == c.rounds.latest.Next()
-	o.tagged = o.uniform && c.splitBegan(roster) != never
-	if before != nil && c.manySuspects() && c.now >= c.mass.splitUntil { // it applies from the third round
-		c.mass.splitUntil = before.began + togetherWithin
-	}
+	// Accusations, and answers that give no mark, would each keep an overload going (capacity.yaml).
+	calm := c.now >= c.afterCongestion(0)
+	o.trailing = calm && eventOver && number == c.rounds.latest.Next()
+	mayHaveVerdicts := (calm && c.rounds.lasting) || c.table.counts[Failed] >= massSize
+	o.split = o.uniform && mayHaveVerdicts
+	c.rounds.lasting = o.split || (before != nil && c.manySuspects())
 	o.self = o.index(c.self)
 	o.sheet.Raise(o.self, roll.Present)
 	if before == nil {
+		c.rounds.began = c.now
 		c.rounds.missing = map[*row]*absence{}
 	} else {
 		o.outside, before.previous = before.outside, nil
@@ -242,15 +224,17 @@ func (c *Core) rollReceived(in RollReceived) {
 		c.joinRound(page, sender)
 	}
 	if o := c.rounds.open; o != nil && page.Round == c.rounds.latest {
-		returned := false
-		behind := o.sheet.Merge(page, func(i int) { returned = returned || c.wasSilent(o.roster[i]) })
+		var present []*row
+		behind := o.sheet.Merge(page, func(i int) { present = append(present, o.roster[i]) })
 		heals := !o.gotPage && !sender.phase.counts() // without a reply, its healer falls back to refutations
 		if behind || heals {
 			o.behind = sender
 		}
 		c.rounds.disputed = c.rounds.disputed || !sender.phase.counts() && o.sheet.Disputed()
 		o.gotPage, o.joined = true, true
-		c.noteContact(returned)
+		c.noteContact(slices.ContainsFunc(present, c.wasSilent))
+		c.announceChange(present)
+		c.askForChange(sender, page)
 	}
 }
 
@@ -281,7 +265,7 @@ func (c *Core) invite(r *row) {
 }
 
 func (c *Core) mostlySilent(page roll.Page, roster []*row) bool {
-	sheet := c.newSheet(page.Round, roster)
+	sheet := newSheet(page.Round, roster)
 	sheet.Merge(page, func(int) {})
 	return sheet.Count(roll.Silent) > sheet.Count(roll.Present)
 }
@@ -415,7 +399,18 @@ func (c *Core) recipients(count int) (to []Target) {
 }
 
 func (c *Core) sendRoll(to []Target) {
-	if len(to) > 0 {
-		c.effects = append(c.effects, SendRoll{c.rounds.open.sheet.Pages(c.cfg.Self, c.cfg.RollPageBytes), to})
+	send := func(sheet *roll.Sheet, to ...Target) {
+		c.effects = append(c.effects, SendRoll{sheet.Pages(c.cfg.Self, c.cfg.RollPageBytes), to})
+	}
+	var current []Target
+	for _, t := range to {
+		if withheld := c.withheldFrom(t.Name); len(withheld) > 0 {
+			send(c.rounds.open.sheet.Without(withheld), t)
+		} else {
+			current = append(current, t)
+		}
+	}
+	if len(current) > 0 {
+		send(c.rounds.open.sheet, current...)
 	}
 }

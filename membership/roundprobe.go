@@ -247,7 +247,7 @@ func (c *Core) probedInRound(index int, in Probed) {
 func (c *Core) mark(r *row, m roll.Mark) {
 	o := c.rounds.open
 	wasCutOff := !r.past.hostUp && (r.fact.state == Suspect || c.movedLately(r))
-	switch i, heals := o.index(r), m == roll.Present && o.tagged && wasCutOff; {
+	switch i, heals := o.index(r), m == roll.Present && o.split && wasCutOff; {
 	case i < 0, o.done[r]:
 	case heals && o.sheet.Mark(i) == roll.Unknown:
 		c.noteContact(c.wasSilent(r))

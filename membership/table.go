@@ -49,13 +49,24 @@ func (t *table) share(r *row) {
 
 // find returns where the name is or would be, and its row or nil.
 func (t *table) find(name string) (int, *row) {
+	i, r := t.search(name)
+	return i, t.detach(r)
+}
+
+// peek is get for a row that is only read.
+func (t *table) peek(name string) *row {
+	_, r := t.search(name)
+	return r
+}
+
+func (t *table) search(name string) (int, *row) {
 	i, ok := slices.BinarySearchFunc(t.rows, name, func(r *row, name string) int {
 		return strings.Compare(r.fact.name, name)
 	})
 	if !ok {
 		return i, nil
 	}
-	return i, t.detach(t.rows[i])
+	return i, t.rows[i]
 }
 
 // insert adds a row for a name that is not a member yet at the index that find gave.

@@ -29,7 +29,7 @@ func (p *player) run(a *arguments) string {
 		a.t.Fatal(err)
 	}
 	result, mark, upTo, differs := a.text("probes", ""), a.text("roll", ""), a.number("upto"), a.flag("differs")
-	late := a.flag("late")
+	late, unmarked := a.flag("late"), a.number("unmarked")
 	a.done()
 	var out strings.Builder
 	feed := func(in Input) {
@@ -53,7 +53,7 @@ func (p *player) run(a *arguments) string {
 			if late {
 				number -= number.Next() - number
 			}
-			feed(p.page(number, mark, upTo, differs))
+			feed(p.page(number, mark, upTo, unmarked, differs))
 		}
 		for ; result != "" && ended > 0; ended-- {
 			feed(resultOf(p.probes[0], result))
@@ -74,8 +74,9 @@ func resultOf(e Probe, result string) Probed {
 	return in
 }
 
-// page has the members beyond n<upTo> as present. With differs, its sender knows other processes.
-func (p *player) page(round roll.Round, mark string, upTo int, differs bool) RollReceived {
+// page has the members beyond n<upTo> as present, except those up to n<unmarked>. With differs, its sender knows other
+// processes.
+func (p *player) page(round roll.Round, mark string, upTo, unmarked int, differs bool) RollReceived {
 	roster := p.core.rounds.open.roster
 	var processes []roll.Process
 	for _, r := range roster {
@@ -88,6 +89,9 @@ func (p *player) page(round roll.Round, mark string, upTo int, differs bool) Rol
 	for i, r := range roster {
 		var number int
 		fmt.Sscanf(r.fact.name, "n%d", &number)
+		if upTo < number && number <= unmarked {
+			continue
+		}
 		if number > upTo {
 			sheet.Raise(i, roll.Present)
 		}

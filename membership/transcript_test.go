@@ -40,8 +40,9 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //	silent|answering names=(NAME, ...)
 //	outdated [hearsay=(NAME, ...) contested=(NAME, ...)]; verified NAME [answered|postponed]; hearsay
 //	congested yes|no; reached NAME; missing: the members that keep the rounds going, and the rounds against each
-//	run +D [probes=silent|answered|refused|deaf|postponed] [roll=none|silent|stalled|present upto=N [differs] [late]]
-//	covers: whether the round replaces the isolation check
+//	run +D [probes=silent|answered|refused|deaf|postponed]
+//	    [roll=none|silent|stalled|present upto=N [unmarked=N] [differs] [late]]
+//	covers: whether the round replaces the isolation check; replaces: whether it replaces accusations
 //	health score=N
 //	tick [+D]
 //	view, journal [NAME], records, wake, ignored, tally
@@ -145,6 +146,8 @@ func (p *player) play(t *testing.T, cmd string, list []datadriven.CmdArg) string
 	case "missing":
 		a.done()
 		return p.missing()
+	case "replaces":
+		return fmt.Sprintln("replaces", p.core.Pressure().RollReplacesGossip)
 	case "covers":
 		a.done()
 		return fmt.Sprintln("covers", p.core.Pressure().RollCoversAll)

@@ -18,6 +18,7 @@ import (
 const (
 	pageHeader    = 7
 	segmentHeader = 4
+	checksumBits  = 1<<24 - 1
 )
 
 // Page is a peer's page. It refers to the bytes that it was parsed from.
@@ -75,6 +76,18 @@ func (s *Sheet) Pages(sender string, size int) (pages [][]byte) {
 	return append(pages, page)
 }
 
+// Covers reports whether a page of the sheet's round has the member's segment, with the same roster.
+func (s *Sheet) Covers(p Page, member int) bool {
+	g := s.segmentOf(member)
+	for i, rest := p.first, p.segments; p.Round == s.round && len(rest) > 0; i++ {
+		if &s.segments[i] == g {
+			return binary.BigEndian.Uint32(rest)&checksumBits == g.checksum
+		}
+		rest = rest[segmentHeader+int(rest[0]):]
+	}
+	return false
+}
+
 // Merge raises the sheet's marks to those of a page of the same round, and calls present for each member that was not
 // present before. It reports whether the sender lacks a mark although this sheet is complete.
 func (s *Sheet) Merge(p Page, present func(i int)) (behind bool) {
@@ -85,7 +98,7 @@ func (s *Sheet) Merge(p Page, present func(i int)) (behind bool) {
 	for i, rest := p.first, p.segments; len(rest) > 0; i++ {
 		g, header, code := &s.segments[i], binary.BigEndian.Uint32(rest), rest[segmentHeader:][:rest[0]]
 		rest = rest[segmentHeader+len(code):]
-		if header&(1<<24-1) != g.checksum {
+		if header&checksumBits != g.checksum {
 			g.differed = true
 			continue
 		}

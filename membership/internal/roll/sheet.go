@@ -94,6 +94,23 @@ func (s *Sheet) raise(g *segment, i int, m Mark) bool {
 	return true
 }
 
+// Without returns a copy of the sheet in which the members at those indexes are not marked present.
+func (s *Sheet) Without(members []int) *Sheet {
+	rest := &Sheet{round: s.round, marks: slices.Clone(s.marks), segments: slices.Clone(s.segments), counts: s.counts}
+	for i := range rest.segments {
+		rest.segments[i].code = slices.Clone(rest.segments[i].code)
+	}
+	for _, i := range members {
+		if rest.marks[i] == Present {
+			rest.marks[i] = Unknown
+			rest.counts[Present]--
+			rest.counts[Unknown]++
+			rest.segmentOf(i).raised = true
+		}
+	}
+	return rest
+}
+
 // Disputed reports whether some peer has sent another roster.
 func (s *Sheet) Disputed() bool {
 	return slices.ContainsFunc(s.segments, func(g segment) bool { return g.differed })
