@@ -71,7 +71,7 @@ const recordOverhead = 80
 // Fit returns the records, in order, that one StateSync can carry. It omits invalid records and those beyond the
 // limits.
 func Fit(records []Record) []Record {
-	var fit []Record
+	fit := slices.Grow([]Record(nil), min(len(records), MaxRecords))
 	size := headerSize + recordOverhead
 	for _, r := range records {
 		if r.Validate() != nil {
@@ -141,12 +141,13 @@ func (s *StateSync) encode(enc *codec.Encoder) error {
 	if err := enc.Encode(header); err != nil {
 		return err
 	}
+	var w wireRecord // one allocation for all
 	for _, r := range s.Records {
-		err := enc.Encode(wireRecord{
+		w = wireRecord{
 			Name: r.Name, IP: string(r.Addr.Addr().AsSlice()), Port: r.Addr.Port(), Incarnation: r.Incarnation, State: r.State,
 			Meta: string(r.Meta), AgeMillis: r.AgeMillis, ForcedOut: r.ForcedOut, Pruned: r.Pruned, Life: r.Life,
-		})
-		if err != nil {
+		}
+		if err := enc.Encode(&w); err != nil {
 			return fmt.Errorf("record of %q: %w", r.Name, err)
 		}
 	}

@@ -33,8 +33,8 @@ const admissionPeers = 3
 // only a list that has this node ends a refusal.
 func (j *Joiner) Check(ctx context.Context, joined []string) error {
 	seeds := random.Some(j.membersAt(joined), 1)
-	longList := j.detector.Held() > fewTargets
-	if longList && len(seeds) > 0 && j.detector.Agrees(ctx, seeds[0].Addr) {
+	longList := j.detector.View().Len() > fewTargets // it comes with the records of those that are gone
+	if longList && len(seeds) > 0 && j.detector.ListedAt(ctx, seeds[0].Addr) {
 		j.step(admitted, nil)
 		return nil
 	}

@@ -89,10 +89,7 @@ func (d *Detector) apply(effect membership.Effect) {
 	case membership.Testify:
 		d.outbox.Testify(e)
 	case membership.Summon:
-		if relay, cut := d.table.AddressOf(d.prober.Via(e.Subject)); cut && e.To[0].Name == e.Subject {
-			e.To[0].Addr = relay // it has the refutation, or passes the accusation on
-		}
-		d.outbox.Summon(e)
+		d.summon(e)
 	case membership.Reconcile:
 		d.reconcile(e.Subject)
 	case membership.GiveUp:
@@ -144,7 +141,11 @@ func (d *Detector) reconcile(t membership.Target) {
 	}
 	begun := d.Go(func(context.Context) {
 		defer d.reconciling.Store(false)
-		if !d.scheduler.Try(budget.Repair, d.exchangeCost()) {
+		class := budget.Repair
+		if d.prober.NeedsTCP(t.Name) && !d.table.Holds(t.Name) { // only this exchange can prevent a verdict
+			class = budget.Probe
+		}
+		if !d.scheduler.Try(class, d.exchangeCost()) {
 			return
 		}
 		if err := d.exchange(t.Addr); err != nil {

@@ -61,15 +61,17 @@ func (d *Detector) AgentsAt(ctx context.Context, addrs []netip.AddrPort) (found 
 	return found
 }
 
-// Agrees reports whether the node at addr has this node's digest, and therefore lists this node.
-func (d *Detector) Agrees(ctx context.Context, addr netip.AddrPort) (agrees bool) {
+// ListedAt reports whether one ping shows that the node at addr lists this node. Its ack then has this node's digest or,
+// while others join too and digests differ, carries this node's alive message as gossip.
+func (d *Detector) ListedAt(ctx context.Context, addr netip.AddrPort) (listed bool) {
 	d.Drain()
-	if own, ok := d.digests.Own(); ok {
-		d.prober.Ask(ctx, []netip.AddrPort{addr}, d.cfg.ProbeTimeout/4, func(a peers.Answer) {
-			agrees = a.Who == peers.Agent && a.Digest.Sum == own.Sum
-		})
-	}
-	return agrees
+	own, hasDigest := d.digests.Own()
+	d.tap.TakeListedBy() // it may be from an earlier join
+	d.prober.Ask(ctx, []netip.AddrPort{addr}, d.cfg.ProbeTimeout, func(a peers.Answer) {
+		agrees := hasDigest && a.Who == peers.Agent && a.Digest.Sum == own.Sum
+		listed = agrees || d.tap.TakeListedBy() == peers.PlainAddr(addr)
+	})
+	return listed
 }
 
 // Unanswered reports whether a state exchange may have failed because no node runs at the address.

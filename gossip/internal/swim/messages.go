@@ -58,6 +58,9 @@ func (d *Detector) hearTestimony(msg *wire.Testimony) {
 	}
 	if asker, known := d.table.AddressOf(msg.Asker); known {
 		d.outbox.Correct(asker, msg.Subject, msg.Incarnation, 0)
+		if len(msg.Witnesses) == 0 { // a testimony is an accusation by itself
+			d.prober.Summoned(msg.Subject)
+		}
 	}
 	d.outbox.HearTestimony(msg)
 }
@@ -121,9 +124,15 @@ func (d *Detector) encodeState(state wire.StateSync) []byte {
 		return nil
 	}
 	records := d.Records()
+	if d.Left() { // a short-lived node would only return the history that its seed has given it
+		uptime := time.Since(d.started)
+		records = slices.DeleteFunc(records, func(r membership.Record) bool {
+			return r.Age > uptime && d.table.Departed.Get(r.Name).Restored == nil
+		})
+	}
 	out := make([]wire.Record, 0, len(records))
 	for _, r := range records {
-		meta, err := wire.EncodeTags(r.Tags)
+		meta, err := recordMeta(r.Tags)
 		if err != nil {
 			continue
 		}
@@ -146,6 +155,14 @@ func (d *Detector) encodeState(state wire.StateSync) []byte {
 		return nil
 	}
 	return buf
+}
+
+// recordMeta encodes no tags as nothing, which every release reads as none.
+func recordMeta(tags map[string]string) ([]byte, error) {
+	if len(tags) == 0 {
+		return nil, nil
+	}
+	return wire.EncodeTags(tags)
 }
 
 // MergeRemoteState merges the result of another detector's LocalState.

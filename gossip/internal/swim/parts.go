@@ -29,6 +29,9 @@ func (d *Detector) Pinging(m membership.Target, seqNo uint32) { d.prober.Assist(
 func (d *Detector) TakeOver(m membership.Target)              { d.prober.ProbePatiently(m) }
 func (d *Detector) Relayed(m membership.Target, relay string) { d.prober.AnsweredVia(m, relay) }
 
+func (d *Detector) AnsweredByTCP(member string) { d.prober.AnsweredByTCP(member) }
+func (d *Detector) NeedsTCP(member string) bool { return d.prober.NeedsTCP(member) }
+
 func (d *Detector) Correct(to netip.AddrPort, member string, inc uint32, age time.Duration) {
 	d.outbox.Correct(to, member, inc, age)
 }

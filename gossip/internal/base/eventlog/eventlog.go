@@ -4,7 +4,6 @@ package eventlog
 import (
 	"context"
 	"errors"
-	"slices"
 	"sort"
 	"sync"
 )
@@ -15,7 +14,7 @@ import (
 type Log[E any] struct {
 	mu     sync.Mutex
 	size   int           // most events held
-	ring   []E           // guarded by mu; grows to size, and is indexed by slot
+	ring   []*E          // guarded by mu; grows to size, and is indexed by slot; pointers keep spare capacity cheap
 	first  uint64        // guarded by mu; ID of the first event since New or Discard
 	next   uint64        // guarded by mu; ID of the next event, starts at 1
 	wake   chan struct{} // guarded by mu; closed and replaced at each append; nil while nobody waits
@@ -30,12 +29,9 @@ func (l *Log[E]) Append(e E) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.ring) < l.size {
-		if len(l.ring) == cap(l.ring) { // append would copy a large ring many more times
-			l.ring = slices.Grow(l.ring, min(len(l.ring), l.size-len(l.ring)))
-		}
-		l.ring = append(l.ring, e)
+		l.ring = append(l.ring, new(e))
 	} else {
-		l.ring[l.slot(l.next)] = e
+		*l.ring[l.slot(l.next)] = e
 	}
 	l.next++
 	l.wakeLocked()
@@ -89,7 +85,7 @@ func (l *Log[E]) Search(match func(E) bool) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	oldest := l.next - uint64(len(l.ring))
-	i := sort.Search(len(l.ring), func(i int) bool { return match(l.ring[l.slot(oldest+uint64(i))]) })
+	i := sort.Search(len(l.ring), func(i int) bool { return match(*l.ring[l.slot(oldest+uint64(i))]) })
 	if i == 0 && oldest > 1 {
 		return oldest - 1
 	}
@@ -145,7 +141,7 @@ func (r *Reader[E]) Poll() (Read[E], <-chan struct{}, error) {
 	}
 	if r.cursor < l.next {
 		r.cursor++
-		return Read[E]{ID: r.cursor - 1, Event: l.ring[l.slot(r.cursor-1)]}, nil, nil
+		return Read[E]{ID: r.cursor - 1, Event: *l.ring[l.slot(r.cursor-1)]}, nil, nil
 	}
 	if l.closed {
 		return Read[E]{}, nil, ErrEnd

@@ -232,8 +232,8 @@ func (p *policy) worthIt(now time.Time, own membership.Digest, changed time.Time
 	case now.Sub(changed) >= p.cfg.quiet:
 		return large || len(p.differing) > 1 || theirs.Held == 1
 	case behind > 0 && (large || p.joining(now)):
-		// A rate of a few joins per second is often measured as 0, and so few members are usually just in transit.
-		inTransit := behind <= 2 && now.Sub(changed) < p.cfg.horizon
+		// A rate of a few joins per second is often measured as 0, and a small gap is usually just in transit.
+		inTransit := !large && now.Sub(changed) < p.cfg.horizon
 		return !inTransit && float64(behind) > p.rate*p.cfg.horizon.Seconds()
 	}
 	return now.Sub(p.apart) >= p.cfg.patience

@@ -49,6 +49,8 @@ func TestSyncPolicy(t *testing.T) {
 		"many more, but news are coming in":            {{100 * s, here, 99 * s, "a", digest(2, 102), false}},
 		"a newcomer waits briefly for two members": {{2 * s, here, 2 * s, "a", digest(2, 102), false},
 			{3 * s, here, 2 * s, "b", digest(2, 102), true}},
+		"and for a tenth of a large view": {{2 * s, here, 2 * s, "a", digest(2, 110), false},
+			{3 * s, here, 2 * s, "b", digest(2, 110), true}},
 		"busy for long, and nobody agrees": {{100 * s, digest(1, 100), 99 * s, "a", there, false}, {105 * s, digest(3, 100), 104 * s, "b", there, false},
 			{110 * s, digest(4, 100), 109 * s, "c", there, true}},
 		"busy for long, and somebody agrees": {{100 * s, digest(1, 100), 99 * s, "a", there, false}, {105 * s, digest(3, 100), 104 * s, "b", digest(3, 100), false},

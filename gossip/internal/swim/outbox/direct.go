@@ -20,6 +20,10 @@ func (o *Outbox) Testify(t membership.Testify) {
 		class = budget.Repair
 	}
 	sent := o.sendDirectly(class, o.frame([][]byte{message}), t.To)
+	o.node.Detour(class, t.To, message)
+	if t.Quietly && class == budget.Evidence {
+		o.node.DetourToSuccessor(t.To, message)
+	}
 	if !t.Quietly || !sent && class == budget.Evidence {
 		o.testimonies.Put(t.Subject, message)
 		o.gossipAlone()
@@ -34,6 +38,11 @@ func (o *Outbox) Summon(s membership.Summon) {
 	message := wire.EncodeSuspect(s.Subject, o.cfg.Name, s.Incarnation)
 	if len(s.To) != 1 || s.To[0].Name != s.Subject {
 		o.sendDirectly(budget.Evidence, message, s.To)
+		// memberlist reads no accusation from a stream, so a request for testimonies stands in for it.
+		request := wire.Testimony{Subject: s.Subject, Incarnation: s.Incarnation, Asker: o.cfg.Name}
+		if encoded, err := wire.Encode(&request); err == nil { // names in the core are short enough
+			o.node.Detour(budget.Evidence, s.To, encoded)
+		}
 	} else if o.cfg.Scheduler.Try(budget.Probe, 1) { // past the tap, which would record it as this node's own accusation
 		o.node.Go(func(context.Context) { o.node.Send(s.To[0].Addr, message) })
 	}

@@ -28,6 +28,10 @@ type Node interface {
 	Send(to netip.AddrPort, message []byte) bool
 	// SendAsEngine is like Send, but the packet passes through the tap as memberlist's own do.
 	SendAsEngine(to membership.Target, message []byte) bool
+	// Detour repeats one of our messages by TCP to those of the members that UDP does not reach. DetourToSuccessor does
+	// so for this node's successor in the ring. Neither blocks.
+	Detour(class budget.Class, to []membership.Target, message []byte)
+	DetourToSuccessor(informed []membership.Target, message []byte)
 	// Offer queues a droppable input for the core, and reports whether there was room.
 	Offer(membership.Input) bool
 	// Go runs f in a goroutine that Close cancels and awaits. It returns false once the node has left or is closing.

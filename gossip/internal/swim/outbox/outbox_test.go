@@ -32,9 +32,11 @@ func (f *fake) Offer(in membership.Input) bool {
 	f.offered = append(f.offered, in)
 	return true
 }
-func (*fake) Go(func(context.Context)) bool               { return true }
-func (*fake) Send(netip.AddrPort, []byte) bool            { return true }
-func (*fake) SendAsEngine(membership.Target, []byte) bool { return true }
+func (*fake) Go(func(context.Context)) bool                    { return true }
+func (*fake) Send(netip.AddrPort, []byte) bool                 { return true }
+func (*fake) Detour(budget.Class, []membership.Target, []byte) {}
+func (*fake) DetourToSuccessor([]membership.Target, []byte)    {}
+func (*fake) SendAsEngine(membership.Target, []byte) bool      { return true }
 
 func book() *peers.PeerTable {
 	return peers.NewPeerTable(9, func(int) time.Duration { return time.Minute })

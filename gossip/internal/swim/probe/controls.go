@@ -73,6 +73,8 @@ func (p *probe) pingControl(control membership.Target) {
 	p.send(control.Addr, wire.EncodePingTo(p.expect(request{control: control.Name}), control.Name, p.cfg.Name))
 	if via := p.routes.via(control.Name); via != "" {
 		p.sendVia(request{relay: via, control: control.Name}, control)
+	} else if p.NeedsTCP(control.Name) {
+		p.pingTCP(control, streamEvent{kind: streamControl, control: control.Name})
 	}
 }
 
@@ -162,10 +164,15 @@ func (e *Prober) receives() bool { return time.Since(e.cfg.Tap.LastPacket()) < e
 func (p *probe) retry() {
 	p.ping()
 	p.at(p.elapsed()+p.cfg.ProbeTimeout/10, p.ifAffordable(p.ping))
-	p.pingTCP(p.subject, streamEvent{kind: streamAnswered})
+	if !p.receives() || p.NeedsTCP(p.subject.Name) {
+		p.pingTCP(p.subject, streamEvent{kind: streamAnswered})
+	}
 	for _, control := range p.controls {
-		if !p.heardControls[control.Name] {
-			p.pingControl(control)
+		if p.heardControls[control.Name] {
+			continue
+		}
+		p.pingControl(control)
+		if !p.receives() && !p.NeedsTCP(control.Name) { // UDP may have just been blocked
 			p.pingTCP(control, streamEvent{kind: streamControl, control: control.Name})
 		}
 	}
@@ -173,9 +180,6 @@ func (p *probe) retry() {
 
 // pingTCP reports the event if the member answers a TCP ping. While UDP passes, that would only add load.
 func (p *probe) pingTCP(t membership.Target, event streamEvent) {
-	if p.receives() {
-		return
-	}
 	p.goStream(func(ctx context.Context, report func(streamEvent)) {
 		m := membership.Member{Name: t.Name, Addr: t.Addr}
 		if p.AnswersStream(ctx, m, time.Now().Add(p.longest())) && !p.cfg.Tap.Taken(t.Addr, t.Name) {

@@ -49,7 +49,7 @@ func (e *Prober) staysSilent(ctx context.Context, t membership.Target) bool {
 	}
 	patience := e.patience()
 	pl := plan{pings: 2, spacing: patience * 2 / 5, relaysAt: patience / 2, relays: min(1, e.cfg.IndirectProbes)}
-	if !e.receives() {
+	if !e.receives() || e.routes.isTCPOnly(t.Name) {
 		pl.dials = 1
 	}
 	p := e.start(ctx, t, pl)

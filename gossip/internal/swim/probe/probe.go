@@ -127,6 +127,8 @@ func (p *probe) close() {
 		p.AnsweredDirectly(p.subject.Name)
 	case p.via != "":
 		p.AnsweredVia(p.subject, p.via)
+	case p.answered && p.sent > 0:
+		p.AnsweredByTCP(p.subject.Name)
 	}
 }
 

@@ -76,6 +76,7 @@ type Prober struct {
 	control   sharedControl
 	echoes    sharedControl
 	verifying sync.Map // by name, the members whose refusal is being verified
+	summoned  sync.Map // by name, the members that Summoned is probing
 }
 
 // New returns the Prober of a node.

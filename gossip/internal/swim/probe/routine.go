@@ -69,7 +69,8 @@ func (p *probe) conclude(m membership.Member) {
 	if p.dials == 0 || p.cfg.Tap.RollReplacesGossip.Load() {
 		return
 	}
-	if p.nacked() || len(p.asked) < 2 && p.soleSurvivor() {
+	lacksRelays := len(p.asked) < 2 && p.soleSurvivor()
+	if p.nacked() || lacksRelays || p.hasOnlyTCP() {
 		p.accuse(m)
 	}
 }
@@ -87,10 +88,10 @@ func (e *Prober) Answers(ctx context.Context, m membership.Member, timeout time.
 	})
 }
 
-// AnswersPing is Answers at a third of the cost: it uses only remembered relays, and TCP only if no UDP arrives.
+// AnswersPing is Answers at a third of the cost: it uses only remembered relays, and TCP only where UDP is blocked.
 func (e *Prober) AnswersPing(ctx context.Context, m membership.Member, timeout time.Duration) bool {
 	pl := plan{pings: 2, spacing: timeout / 3, relaysAt: e.cfg.ProbeTimeout / 4}
-	if time.Since(e.cfg.Tap.LastPacket()) > 3*e.longest() {
+	if time.Since(e.cfg.Tap.LastPacket()) > 3*e.longest() || e.NeedsTCP(m.Name) {
 		pl.dials = 1
 	}
 	return e.answers(ctx, m, timeout, pl)

@@ -156,6 +156,7 @@ func (p *probe) takeStream(event streamEvent) {
 		p.answered, h.open = true, false
 	case streamControl:
 		p.cfg.Contact.Answered()
+		p.control.answered(p.began)
 		p.hearControl(event.control)
 	}
 }

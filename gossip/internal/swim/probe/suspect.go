@@ -28,7 +28,7 @@ func (e *Prober) ProbeSuspect(ctx context.Context, r membership.Probe) membershi
 	if p == nil {
 		return result
 	}
-	defer p.close()
+	defer p.closeOrAwaitResume()
 	if !r.Last {
 		e.cfg.Contact.PingSent()
 	}
@@ -65,10 +65,11 @@ func (e *Prober) planFor(r membership.Probe) plan {
 		pl.pings = pingsAsWitness
 	}
 	pl.spacing = e.cfg.ProbeTimeout / time.Duration(2*pl.pings)
-	if r.Connect {
+	needsTCP := e.NeedsTCP(r.Subject.Name) // unanswered pings then prove nothing
+	if r.Connect || needsTCP {
 		pl.dialAt, pl.dials = e.cfg.ProbeTimeout/10, pl.pings // a healthy member has answered by then
 	}
-	if r.Shared {
+	if r.Shared && !needsTCP {
 		// Many subjects are merely busy.
 		pl.dials, pl.dialAt = min(pl.dials, 1), e.cfg.ProbeTimeout/2+min(e.cfg.Health.State().Lateness, e.longest())/2
 	}
@@ -78,13 +79,18 @@ func (e *Prober) planFor(r membership.Probe) plan {
 // Check finds out whether a suspect answers within a fraction of the probe timeout.
 func (e *Prober) Check(ctx context.Context, c membership.Check) membership.Checked {
 	result := membership.Checked{Subject: c.Subject.Name, Incarnation: c.Incarnation, Postponed: true}
-	p := e.admitSoon(ctx, c.Subject, plan{pings: 2, spacing: e.cfg.ProbeTimeout / 10})
+	pl, timeout := plan{pings: 2, spacing: e.cfg.ProbeTimeout / 10}, e.cfg.ProbeTimeout/4
+	if e.NeedsTCP(c.Subject.Name) {
+		pl.dials = 2
+		timeout = e.cfg.ProbeTimeout
+	}
+	p := e.admitSoon(ctx, c.Subject, pl)
 	if p == nil {
 		return result
 	}
 	defer p.close()
 	p.watchRefusals()
-	p.await(p.spacing+e.atLeast(e.cfg.ProbeTimeout/4, c.Subject.Name), func() bool { return p.answered || p.refused() })
+	p.await(p.spacing+e.atLeast(timeout, c.Subject.Name), func() bool { return p.answered || p.refused() })
 	p.tellHeard()
 	result.Answered, result.Postponed = p.answered, ctx.Err() != nil || p.incomplete()
 	return result

@@ -58,6 +58,8 @@ func (*backlogged) SetInbound(func(*memberlist.Packet) *memberlist.Packet) {}
 func (*backlogged) Inject(*memberlist.Packet)                              {}
 func (*backlogged) Pinging(membership.Target, uint32)                      {}
 func (*backlogged) Probed(string, time.Duration, bool)                     {}
+func (*backlogged) AnsweredByTCP(string)                                   {}
+func (*backlogged) NeedsTCP(string) bool                                   { return false }
 func (b *backlogged) TakeOver(membership.Target)                           { b.takeovers.Add(1) }
 
 // start runs memberlist behind a tap, and gives it 200 new members to gossip about.

@@ -28,6 +28,9 @@ func (t *Tap) Grace(member string) (grace time.Duration) {
 	if t.cfg.Health.State().ReadsLate {
 		grace += lostAfter * t.cfg.ProbeInterval
 	}
+	if t.node.NeedsTCP(member) { // one lost SYN would cause an accusation
+		grace = max(grace, t.cfg.ProbeTimeout)
+	}
 	return grace
 }
 

@@ -45,6 +45,10 @@ type Node interface {
 	// Pinging takes each ping that memberlist sends, and Relayed each ack that a relay returns for one.
 	Pinging(member membership.Target, seqNo uint32)
 	Relayed(member membership.Target, relay string)
+	// AnsweredByTCP takes a reply on one of memberlist's streams from a member that has just missed a ping. NeedsTCP
+	// reports whether that may be the only path to the member.
+	AnsweredByTCP(member string)
+	NeedsTCP(member string) bool
 	// TakeOver continues a probe that memberlist has been told to end.
 	TakeOver(member membership.Target)
 	// Correct sends the member's refutation to a node that still accuses it, if the refutation has reached that age.
@@ -130,6 +134,8 @@ type Tap struct {
 	// Of the packet that Inbound looks at.
 	from       net.Addr // guarded by reading
 	byStranger bool     // guarded by reading; it answers this node's own ping, but may be from another cluster
+
+	listedBy netip.AddrPort // guarded by reading; see TakeListedBy
 }
 
 // New returns the Tap of a node. Call Wrap next.
@@ -320,6 +326,9 @@ func (t *Tap) seeAlive(s wire.Seen, inbound bool) {
 	if !t.engineTakes(s) {
 		return
 	}
+	if inbound && s.Node == t.cfg.Name {
+		t.noteOwnAlive(s)
+	}
 	if inbound && t.cfg.OnAlive != nil {
 		t.cfg.OnAlive(s.Node)
 	}
@@ -349,6 +358,23 @@ func (t *Tap) seeAlive(s wire.Seen, inbound bool) {
 	if !t.node.Offer(membership.Refuted{Subject: s.Node, Incarnation: s.Incarnation}) {
 		book.Retell(s.Node)
 	}
+}
+
+func (t *Tap) noteOwnAlive(s wire.Seen) {
+	from, ok := t.from.(*net.UDPAddr)
+	if ok && peers.PlainAddr(s.Addr) == peers.PlainAddr(t.node.Address()) {
+		t.listedBy = peers.PlainAddr(from.AddrPort())
+	}
+}
+
+// TakeListedBy returns and forgets the latest node that has gossiped this node's alive message back to it. memberlist
+// gossips only what it has accepted. The call waits for the rest of a packet that is being read.
+func (t *Tap) TakeListedBy() netip.AddrPort {
+	t.reading.Lock()
+	defer t.reading.Unlock()
+	sender := t.listedBy
+	t.listedBy = netip.AddrPort{}
+	return sender
 }
 
 // answerAccusation corrects the origin of an inbound accusation if its subject has left, and its sender if the subject

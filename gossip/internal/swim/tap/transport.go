@@ -203,7 +203,7 @@ func (w *tapped) DialAddressTimeout(addr memberlist.Address, timeout time.Durati
 		_ = conn.Close()
 		return nil, fmt.Errorf("%s is unreachable, and another node has its address %s", addr.Name, addr.Addr)
 	}
-	conn = w.tap.node.Metered(&answering{Conn: conn, tap: w.tap, grace: grace}, addr.Addr)
+	conn = w.tap.node.Metered(&answering{Conn: conn, tap: w.tap, member: addr.Name, grace: grace}, addr.Addr)
 	if to, err := netip.ParseAddrPort(addr.Addr); cfg.CarryInAcks || err == nil && cfg.PeerTable.AgentAt(to) {
 		return conn, nil
 	}
@@ -213,9 +213,10 @@ func (w *tapped) DialAddressTimeout(addr memberlist.Address, timeout time.Durati
 // answering is an outbound stream whose first bytes count as an answer, because UDP may be blocked.
 type answering struct {
 	net.Conn
-	tap   *Tap
-	grace time.Duration
-	heard bool
+	tap    *Tap
+	member string
+	grace  time.Duration
+	heard  bool
 }
 
 func (c *answering) Read(b []byte) (int, error) {
@@ -223,6 +224,9 @@ func (c *answering) Read(b []byte) (int, error) {
 	if n > 0 && !c.heard {
 		c.heard = true
 		c.tap.cfg.Contact.Answered()
+		if c.tap.missedPing(c.member) {
+			c.tap.node.AnsweredByTCP(c.member)
+		}
 	}
 	return n, err
 }

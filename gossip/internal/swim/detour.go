@@ -1,0 +1,48 @@
+package swim
+
+import (
+	"context"
+	"slices"
+
+	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/membership"
+)
+
+// Evidence travels in packets. This file repeats it by TCP where probes have found UDP blocked (probe/tcponly.go).
+
+// Detour sends one of our messages by TCP to those of the members that need it. It does not block.
+func (d *Detector) Detour(class budget.Class, to []membership.Target, message []byte) {
+	if d.cfg.CarryInAcks { // user messages are the owner's
+		return
+	}
+	for _, t := range to {
+		needed := d.prober.NeedsTCP(t.Name) && d.Understands(t.Addr)
+		if needed && d.scheduler.Try(class, budget.DialCost) {
+			d.Go(func(ctx context.Context) {
+				_ = d.SendOnStream(ctx, membership.Member{Name: t.Name, Addr: t.Addr}, message) // like a lost packet
+			})
+		}
+	}
+}
+
+// DetourToSuccessor is Detour for this node's successor in the ring, unless it is among those that have the message.
+func (d *Detector) DetourToSuccessor(informed []membership.Target, message []byte) {
+	d.Go(func(context.Context) { // the caller may hold the lock of the view
+		if next, needed := d.prober.SuccessorWithoutUDP(); needed && !slices.Contains(informed, next) {
+			d.Detour(budget.Evidence, []membership.Target{next}, message)
+		}
+	})
+}
+
+// summon sends an accusation. One for the suspect itself takes the path on which that answers (rule 5).
+func (d *Detector) summon(s membership.Summon) {
+	relay, cut := d.table.AddressOf(d.prober.Via(s.Subject))
+	switch {
+	case s.To[0].Name != s.Subject:
+	case cut: // the relay has the refutation, or passes the accusation on
+		s.To[0].Addr = relay
+	case d.prober.NeedsTCP(s.Subject): // one state exchange carries the accusation, and the next its refutation
+		d.reconcile(s.To[0])
+	}
+	d.outbox.Summon(s)
+}

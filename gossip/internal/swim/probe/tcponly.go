@@ -1,0 +1,99 @@
+package probe
+
+import (
+	"context"
+	"time"
+
+	"heartbeat/gossip/internal/base/health"
+	"heartbeat/membership"
+)
+
+// A firewall that opens only TCP lets probes succeed, but stops gossip. So a member's route also records that it has
+// answered by TCP and not by UDP. Control probes and evidence then use TCP too, until it answers a direct ping. A lost
+// ping alone is no such sign: connections would only add to the load of a partition.
+
+// A node probes each member of a large cluster rarely. If manyWithoutUDP have answered only by TCP within tcpMemory
+// probe intervals, it assumes the same of the others.
+const manyWithoutUDP, tcpMemory = 2, 30
+
+// AnsweredByTCP records that the member has answered a TCP ping, and not the packet before it. It does not block.
+func (e *Prober) AnsweredByTCP(member string) {
+	if !e.cfg.PeerTable.Trusts(member) {
+		return
+	}
+	e.routes.mu.Lock()
+	defer e.routes.mu.Unlock()
+	e.routes.entryLocked(member).tcpOnly = time.Now()
+}
+
+// NeedsTCP reports whether TCP may be the only direct path to the member. It does not block.
+func (e *Prober) NeedsTCP(member string) bool {
+	if e.receives() && e.cfg.Health.Level() >= health.Delayed { // the acks are only late
+		return false
+	}
+	return e.routes.isTCPOnly(member) || e.routes.countTCPOnly(tcpMemory*e.cfg.ProbeInterval) >= manyWithoutUDP
+}
+
+// SuccessorWithoutUDP returns this node's successor in the ring if that needs TCP. No other node may know that it does.
+func (e *Prober) SuccessorWithoutUDP() (membership.Target, bool) {
+	if e.routes.countTCPOnly(tcpMemory*e.cfg.ProbeInterval) == 0 {
+		return membership.Target{}, false
+	}
+	next, found := Successor(e.cfg.Name, e.node.View().All())
+	return target(next), found && e.NeedsTCP(next.Name)
+}
+
+// hasOnlyTCP reports whether no packet reaches this node, although it is not cut off.
+func (e *Prober) hasOnlyTCP() bool { return !e.receives() && e.routes.countTCPOnly(e.longest()) > 0 }
+
+// Summoned follows a request for testimonies. A node that gets no gossip has not heard the accusation, and would not
+// hear a refutation either. So it probes the member, and suspects it only if that fails. It does not block.
+func (e *Prober) Summoned(member string) {
+	if !e.hasOnlyTCP() || !e.cfg.PeerTable.Trusts(member) {
+		return
+	}
+	if _, running := e.summoned.LoadOrStore(member, true); running {
+		return
+	}
+	e.node.Go(func(ctx context.Context) { // it fails only when the node has stopped probing for good
+		defer e.summoned.Delete(member)
+		if m, _ := e.node.View().Member(member); m.State == membership.Alive && !m.Local {
+			e.startRoutine(ctx, m).conclude(m)
+		}
+	})
+}
+
+// closeOrAwaitResume ends the probe of a suspect. A paused process normally refutes when it resumes. Without UDP it has
+// heard no accusation, so its late reply on the open connection is the only sign.
+func (p *probe) closeOrAwaitResume() {
+	paused := p.tcp.open && !p.answered && !p.shared
+	listen := func(context.Context) {
+		defer p.close()
+		p.steps = nil
+		p.await(p.elapsed()+p.longest(), func() bool { return !p.tcp.open })
+		p.tellHeard()
+	}
+	if !paused || !p.NeedsTCP(p.subject.Name) || !p.node.Go(listen) {
+		p.close()
+	}
+}
+
+func (r *routes) isTCPOnly(member string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	route := r.to[member]
+	return route != nil && !route.tcpOnly.IsZero()
+}
+
+// countTCPOnly counts the members that have answered only by TCP within that time.
+func (r *routes) countTCPOnly(within time.Duration) (count int) {
+	since := time.Now().Add(-within)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, route := range r.to {
+		if route.tcpOnly.After(since) {
+			count++
+		}
+	}
+	return count
+}

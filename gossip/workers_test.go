@@ -1,0 +1,46 @@
+package gossip_test
+
+import (
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+)
+
+// A record takes about 40 bytes. A worker gets the list from its seed, and from the two members that confirm its leave.
+func TestWorkerCopiesTheRecordsOnlyThreeTimes(t *testing.T) {
+	t.Run("the seed's digest confirms the join", func(t *testing.T) { checkWorkerCost(t, nil) })
+	t.Run("its gossip does", func(t *testing.T) {
+		checkWorkerCost(t, func(c *gossip.Config) { c.SyncDigest, c.SyncInterval = false, 0 })
+	})
+}
+
+func checkWorkerCost(t *testing.T, edit func(*gossip.Config)) {
+	const departed, bytesPerRecord = 60, 140
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 3, edit)
+		work := func() (sent uint64, records int) {
+			before := net.BytesSent()
+			f.add(false)
+			time.Sleep(2 * time.Second)
+			worker := f.nodes[3]
+			records = worker.View().Count(membership.Left)
+			if err := worker.Leave(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			f.powerOff(3)
+			return net.BytesSent() - before, records
+		}
+		time.Sleep(time.Minute)
+		first, _ := work()
+		for range departed - 1 {
+			work()
+		}
+		time.Sleep(time.Minute) // memberlist forgets them
+		if last, records := work(); records != departed || last > first+departed*bytesPerRecord {
+			t.Errorf("a worker that got %d records cost %d bytes, and the first one %d", records, last, first)
+		}
+	})
+}
