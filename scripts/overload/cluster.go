@@ -28,6 +28,7 @@ type cluster struct {
 	software  software
 	began     usage         // before the first start
 	exitedCPU time.Duration // of the agents that were restarted
+	unplugged *host         // close reconnects it for the next run
 }
 
 type agent struct {
@@ -83,6 +84,11 @@ func (c *cluster) start(h, seed *host) error {
 func (c *cluster) close() {
 	_ = c.signal(unix.SIGSTOP) // or the survivors would be busy with the first kills
 	c.kill(func(*agent) bool { return true })
+	if h := c.unplugged; h != nil {
+		if err := ip(fmt.Sprintf("link set %s master zone%d", h.name, h.zone)); err != nil {
+			fmt.Fprintln(os.Stderr, "overload: cannot reconnect a host:", err)
+		}
+	}
 	if *logs != "" {
 		if err := os.CopyFS(filepath.Join(*logs, c.label), os.DirFS(c.group.Dir)); err != nil {
 			fmt.Fprintln(os.Stderr, "overload: cannot keep the logs:", err)

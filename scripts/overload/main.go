@@ -42,6 +42,8 @@ stop    all agents are paused for 12 s
 split   a zone is cut off for 45 s
 heal    it is reconnected; follows every split, even if it is not named
 die     the hosts of a zone lose power; must be last
+retag   like split, but one agent changes a tag after 10 s
+noudp   only TCP passes between the zones, and one host loses power after 15 s; must be last
 bridge  two zones are apart for 45 s, but both reach the third
 idle    no fault for 20 s
 subnet  five agents lose the other hosts of their subnet; runs once, on its own cluster

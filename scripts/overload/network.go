@@ -104,6 +104,16 @@ func cutZones(pairs [][2]int) error {
 	return feed(append(rules, "}", "}"), "nft", "-f", "-")
 }
 
+// blockUDP lets only TCP pass between the zones, until the next call of cutZones.
+func blockUDP() error {
+	var rules []string
+	for zone := range zones {
+		const drop = "add rule ip overload cuts ip saddr 10.77.%[1]d.0/24 ip daddr != 10.77.%[1]d.0/24 ip protocol udp drop"
+		rules = append(rules, fmt.Sprintf(drop, zone))
+	}
+	return feed(rules, "nft", "-f", "-")
+}
+
 func ip(commands ...string) error { return feed(commands, "ip", "-batch", "-") }
 
 func feed(lines []string, program string, args ...string) error {

@@ -54,6 +54,8 @@ var (
 		{name: "rolling", fault: restartInTurn, brief: true, length: 25 * time.Second},
 		{name: "bridge", fault: cut([][2]int{{1, lastZone}}), length: 45 * time.Second, end: atLength},
 		{name: "split", fault: cut(isolation), length: 45 * time.Second, end: whenRight, apart: true},
+		{name: "retag", fault: splitAndRetag, length: 45 * time.Second, end: whenRight, apart: true},
+		{name: "noudp", fault: powerOffWithoutUDP, brief: true, length: 45 * time.Second, end: whenRight},
 		{name: "die", fault: powerOffZone, length: 30 * time.Second},
 	}
 )
@@ -73,7 +75,9 @@ func plan(names []string) (phases []phase, err error) {
 			return nil, fmt.Errorf("unknown phase %q: -help lists them", name)
 		case slices.Contains(names[:i], "die"):
 			return nil, fmt.Errorf("the phase %s cannot follow die, which leaves only two zones", name)
-		case name == "split":
+		case slices.Contains(names[:i], "noudp"):
+			return nil, fmt.Errorf("the phase %s cannot follow noudp, which leaves a dead host", name)
+		case allPhases[known].apart:
 			phases = append(phases, allPhases[known], heal)
 		default:
 			phases = append(phases, allPhases[known])
@@ -110,6 +114,29 @@ func powerOffZone(_ context.Context, c *cluster) error {
 		return err
 	}
 	c.kill(func(a *agent) bool { return a.zone == lastZone })
+	return nil
+}
+
+// splitAndRetag changes a tag of one agent after the verdicts, as a failover would.
+func splitAndRetag(ctx context.Context, c *cluster) error {
+	if err := errors.Join(cutZones(isolation), rig.Sleep(ctx, 10*time.Second)); err != nil {
+		return err
+	}
+	command := c.software.retag()
+	return c.agents[0].Do(func() error { return feed(nil, command[0], command[1:]...) })
+}
+
+// powerOffWithoutUDP blocks UDP between the zones, and later turns one host off.
+func powerOffWithoutUDP(ctx context.Context, c *cluster) error {
+	if err := errors.Join(blockUDP(), rig.Sleep(ctx, 15*time.Second)); err != nil {
+		return err
+	}
+	victim := c.agents[len(c.agents)-1]
+	if err := ip("link set " + victim.name + " nomaster"); err != nil {
+		return err
+	}
+	c.unplugged = victim.host
+	c.kill(func(a *agent) bool { return a == victim })
 	return nil
 }
 

@@ -26,8 +26,9 @@ func writeKeyring() error {
 // software is a program under test. Its views are read from its logs, because queries would add to its load.
 type software struct {
 	command    func(h, seed *host) []string
-	stateFlag  string // takes the path at which an agent saves its members
-	needsState bool   // even without -state
+	stateFlag  string          // takes the path at which an agent saves its members
+	needsState bool            // even without -state
+	retag      func() []string // the command that changes a tag of the local agent
 	// event matches a change of the view. The first group is empty if a member was removed; the second is its name.
 	event *regexp.Regexp
 }
@@ -42,6 +43,7 @@ func heartbeat(binary string) software {
 			}, strings.Fields(*agentFlags)...)
 		},
 		stateFlag: "--data-dir",
+		retag:     func() []string { return []string{binary, "tags", "set", "role=primary"} },
 		event:     regexp.MustCompile(`"event":"(?:(joined|recovered)|failed|left)".*?"member":"(\w+)"`),
 	}
 }
@@ -54,5 +56,6 @@ var serf = software{
 		}
 	},
 	stateFlag: "-snapshot",
+	retag:     func() []string { return []string{*serfPath, "tags", "-set", "role=primary"} },
 	event:     regexp.MustCompile(`serf: EventMember(?:(Join)|Failed|Leave): (\w+)`),
 }

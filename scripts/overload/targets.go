@@ -15,7 +15,9 @@ const (
 )
 
 // rightWithin is the time in which all views must be right, by phase.
-var rightWithin = map[string]time.Duration{"split": 15 * time.Second, "heal": 6 * time.Second, "die": 10 * time.Second}
+var rightWithin = map[string]time.Duration{
+	"split": 15 * time.Second, "heal": 6 * time.Second, "die": 10 * time.Second, "noudp": 25 * time.Second,
+}
 
 // score has the figures of a run in which heartbeat must beat Serf.
 type score struct {
@@ -50,7 +52,9 @@ func recordedSerf(nodes int, phases []phase) (s score) {
 	return s
 }
 
-func (r *row) partOfSplit() bool { return r.phase == "split" || r.phase == "heal" }
+func (r *row) partOfSplit() bool {
+	return r.phase == "split" || r.phase == "retag" || r.phase == "heal"
+}
 
 // misses describes the targets that a run has missed. Its first row is start, and idle precedes any fault.
 func misses(rows []row, serf score) (missed []string) {
