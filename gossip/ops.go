@@ -68,7 +68,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	}
 	n.detector.RepeatLeave()
 	n.detector.TellLeavers()
-	if n.joins.Confide(ctx, others) || len(n.detector.Others()) == 0 {
+	if n.confide(ctx, others) || len(n.detector.Others()) == 0 {
 		return stranded
 	}
 	err = fmt.Errorf("the leave may not have reached the other members, which would then declare this node failed: %w", cmp.Or(err, errNobodyTold))
@@ -116,6 +116,22 @@ var errNobodyTold = errors.New("no member accepted it over TCP")
 
 // maxConfidants is how many members are told of a leave over a stream.
 const maxConfidants = 2
+
+// longHistory is the number of departed members whose records make a state exchange cost about 20 kB.
+const longHistory = 500
+
+// confide tells the confidants of this node's leave, and reports whether one has accepted it. Each responds with all its
+// records, so with a long history the second is only a fallback.
+func (n *Node) confide(ctx context.Context, confidants []string) bool {
+	if len(confidants) > 1 && n.View().Count(membership.Left) >= longHistory {
+		briefly, cancel := context.WithTimeout(ctx, min(n.cfg.ProbeTimeout, timeoutOf(ctx)/2))
+		defer cancel()
+		if n.joins.Confide(briefly, confidants[:1]) {
+			return true
+		}
+	}
+	return n.joins.Confide(ctx, confidants)
+}
 
 // confidants picks live members at random.
 func (n *Node) confidants() []string {

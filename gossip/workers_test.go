@@ -1,6 +1,8 @@
 package gossip_test
 
 import (
+	"fmt"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -41,6 +43,36 @@ func checkWorkerCost(t *testing.T, edit func(*gossip.Config)) {
 		time.Sleep(time.Minute) // memberlist forgets them
 		if last, records := work(); records != departed || last > first+departed*bytesPerRecord {
 			t.Errorf("a worker that got %d records cost %d bytes, and the first one %d", records, last, first)
+		}
+	})
+}
+
+func TestLeaveAfterALongHistoryCopiesItOnce(t *testing.T) {
+	const departed, bytesPerRecord = 600, 60
+	var records []membership.Record
+	for i := range departed {
+		records = append(records, membership.Record{
+			Name: fmt.Sprint("w", i), Addr: netip.MustParseAddrPort("10.9.0.1:7946"), State: membership.Left, Age: time.Hour,
+		})
+	}
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 1, nil)
+		gossip.RestoreRecords(f.nodes[0], records)
+		f.add(false)
+		for worker := range 9 {
+			f.add(false)
+			time.Sleep(5 * time.Second)
+			if worker > 0 { // the other confidant must take over
+				net.Cut(f.host(2), f.host(worker%2))
+			}
+			before := net.BytesSent()
+			if err := f.nodes[2].Leave(t.Context()); err != nil {
+				t.Error(err)
+			}
+			if sent := net.BytesSent() - before; sent > departed*bytesPerRecord {
+				t.Errorf("leave %d took %d bytes", worker, sent)
+			}
+			f.powerOff(2)
 		}
 	})
 }
