@@ -34,13 +34,16 @@ func (j *Joiner) ExpectReadmission(unaware []string) {
 	last.stable.Store(&stable)
 	j.cfg.AdvertiseReadmission(membership.MissesStayers)
 	j.detector.Go(func(ctx context.Context) {
+		advertised := membership.MissesStayers
 		for pause := j.cfg.GossipInterval; j.cfg.AwaitsReadmission() && wait.For(ctx, pause); {
 			if !last.leavesFinal.Load() && j.mostReturned(last) && j.cfg.ViewIsCurrent() {
 				last.leavesFinal.Store(true)
 			}
 			j.correctRecords(last)
 			earned := j.earnedReadmission(last, unaware)
-			if earned == membership.MissesStayers || j.cfg.ViewIsCurrent() {
+			// Probes in every round would overload a large cluster, all of whose nodes wait after a full stop.
+			if earned != advertised && (earned == membership.MissesStayers || j.cfg.ViewIsCurrent()) {
+				advertised = earned
 				j.cfg.AdvertiseReadmission(earned)
 			}
 			if time.Since(j.detector.Started()) > aloneProbes*j.cfg.ProbeInterval {

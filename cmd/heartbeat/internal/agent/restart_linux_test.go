@@ -112,3 +112,25 @@ func TestEndedMembershipOutlastsFurtherStops(t *testing.T) {
 		t.Errorf("the next run would begin with %+v", run)
 	}
 }
+
+// Without a key, a node must recognize the request of an agent before it names the members that it seeks.
+func TestLastHostToStopFindsTheRestWithoutSeeds(t *testing.T) {
+	t.Parallel()
+	var files []string
+	var all []*child
+	for _, name := range []string{"n1", "n2", "n3"} {
+		file := childFile(name, reservedPort(t)+"heal: {interval: 0s}\ndata_dir: "+t.TempDir())
+		files, all = append(files, file), append(all, spawn(t, file))
+	}
+	noError(t, failure(all[0].api.Join(t.Context(), []string{all[1].gossip, all[2].gossip})))
+	waitState(t, all[1].api, "n3", "alive")
+	waitState(t, all[2].api, "n2", "alive")
+	for _, c := range all {
+		c.stopCleanly(t)
+	}
+	first := spawn(t, files[0])
+	spawn(t, files[1]).log.wait(t, "joined the cluster") // so it has stopped looking for n3
+	first.log.wait(t, "joined the cluster")
+	spawn(t, files[2])
+	waitState(t, first.api, "n3", "alive")
+}
