@@ -176,6 +176,24 @@ func TestClusterWithoutSeedsReturnsAfterALongStop(t *testing.T) {
 	}
 }
 
+func TestLastHostRejoinsWithoutSeedsAfterAForceLeave(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 3, settled)
+		r.seeds = nil
+		r.stop(0, 1, 2)
+		r.run(0, 1)
+		r.wantDeciding()
+		if err := r.all[0].ForceLeave(t.Context(), "n3", false); err != nil {
+			t.Fatal(err)
+		}
+		r.wantDeciding(0, 1)
+		r.run(2)
+		if _, ok := net.Await(5*time.Second, func() bool { return r.all[0].View().Count(membership.Alive) == 3 }); !ok {
+			t.Errorf("n1 lists %+v", r.all[0].Info().Members)
+		}
+	})
+}
+
 // Two of five nodes lose power, and start again while their uplink is down.
 func TestResumedMinorityReleasesNoSession(t *testing.T) {
 	files := t.TempDir()

@@ -120,7 +120,7 @@ func (j *Joiner) Exchanged(live []string, self bool) {
 // MemberChanged follows each change of the view. It does not block.
 func (j *Joiner) MemberChanged(m membership.Member) {
 	j.noteMemberAt(m.Addr)
-	j.sought.noteListed(m.Name)
+	j.sought.noteChange(m)
 	if !m.Local && m.State == membership.Alive {
 		j.meet(false)
 	}

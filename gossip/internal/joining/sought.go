@@ -16,26 +16,35 @@ import (
 type soughtMembers struct {
 	mu       sync.Mutex
 	all      []uint32
-	unlisted map[uint32]bool // the permanent ones that have not been in this run's view
+	unsettled map[uint32]bool // the permanent ones that this run has not listed as settled
 }
 
 func (s *soughtMembers) set(members []membership.Member, view *membership.View) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all, s.unlisted = nil, map[uint32]bool{}
+	s.all, s.unsettled = nil, map[uint32]bool{}
 	for _, m := range members {
 		hash := membership.StableHash(m.Name)
 		s.all = append(s.all, hash)
-		if _, listed := view.Member(m.Name); !listed && !m.Ephemeral() {
-			s.unlisted[hash] = true
+		if listed, _ := view.Member(m.Name); !settled(listed) && !m.Ephemeral() {
+			s.unsettled[hash] = true
 		}
 	}
 }
 
-func (s *soughtMembers) noteListed(name string) {
+// settled reports whether a member runs, or has left by itself. The last host of a shutdown may well come back after an
+// operator has forced it out, and without seeds it has no other way in.
+func settled(m membership.Member) bool {
+	return isRunning(m) || (m.State == membership.Left && !m.ForcedOut)
+}
+
+func (s *soughtMembers) noteChange(m membership.Member) {
+	if !settled(m) {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.unlisted, membership.StableHash(name))
+	delete(s.unsettled, membership.StableHash(m.Name))
 }
 
 // Sought is wire.StateSync.Sought while the node waits for members of its last run. Finding some does not end that,
@@ -49,7 +58,7 @@ func (j *Joiner) Sought() []uint32 {
 	case waits:
 		return j.sought.all
 	case time.Since(j.detector.Started()) < j.cfg.ForgetFailed:
-		return slices.Sorted(maps.Keys(j.sought.unlisted))
+		return slices.Sorted(maps.Keys(j.sought.unsettled))
 	}
 	return nil
 }
