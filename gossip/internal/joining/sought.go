@@ -14,8 +14,8 @@ import (
 
 // soughtMembers are the saved members that this node has tried to rejoin through.
 type soughtMembers struct {
-	mu       sync.Mutex
-	all      []uint32
+	mu        sync.Mutex
+	all       []uint32
 	unsettled map[uint32]bool // the permanent ones that this run has not listed as settled
 }
 
