@@ -85,6 +85,9 @@ func loadLineage(file stateFile, node *gossip.Node, cfg gossip.Config, seeds []s
 		}
 		return err
 	})
+	if l.last.Member && l.last.Addr.IsValid() && !strayed(l.last.Addr.Addr(), cfg.Bind, seeds) {
+		node.KeepAddress(l.last.Addr.Addr())
+	}
 	sameName := len(l.last.Names) > 0 && l.last.Names[0].Node == cfg.Name
 	renamedClone := l.last.Unconfirmed && !sameName
 	l.sameDir = (l.last.Place == "" || l.last.Place == l.now.Place) && !renamedClone
