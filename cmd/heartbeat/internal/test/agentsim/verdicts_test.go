@@ -4,6 +4,7 @@ package agentsim
 
 import (
 	"slices"
+	"time"
 
 	"heartbeat/membership"
 )
@@ -17,7 +18,9 @@ func isGone(m membership.Member, known bool) bool {
 // checkVerdict requires a cause for each change from alive or suspect to failed. The observer itself must have lost the
 // host, but the member may be "still suspect from an earlier fault" that only a peer saw.
 func (w members) checkVerdict(p *process, h *host, m membership.Member) {
-	recent := func(s silence) bool { return w.now()-s.to < healTime*w.slowness() }
+	// A verdict just before a pause of the observer shows only after that pause.
+	declared := max(w.now()-time.Since(m.Since).Seconds(), w.seen[sighting{p, h}].lastLive)
+	recent := func(s silence) bool { return declared-s.to < healTime*w.slowness() }
 	tooLong := func(peer *host) bool {
 		s := peer.contacts[h.index].silence
 		return recent(s) && s.to-s.from > s.tolerated-2*tick
