@@ -15,10 +15,10 @@ func TestMembersAsksForEveryState(t *testing.T) {
 		asked <- strings.Join(r.URL.Query()["state"], ",")
 		httpapi.WriteJSON(w, sampleView())
 	})}.start(t)
-	if r := heartbeat(t, "members --state alive,suspect --state left -a "+address); r.code != 0 {
+	if r := heartbeat(t, "members --state alive,suspect -status left|failed -a "+address); r.code != 0 {
 		t.Fatal(r.stderr)
 	}
-	if got := <-asked; got != "alive,suspect,left" {
+	if got := <-asked; got != "alive,suspect,left,failed" {
 		t.Errorf("it asked for the states %q", got)
 	}
 }
