@@ -3128,7 +3128,7 @@ components:
           description: Unique in the cluster.
           type: string
         probation:
-          description: It is running, but stays failed because it flaps or answers few pings. It becomes alive after
+          description: It has returned, but stays failed because it flaps or answers few pings. It becomes alive after
             `verdict.probation`, or twice that, without an accusation.
           type: boolean
         probation_until:

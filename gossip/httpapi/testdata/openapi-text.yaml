@@ -176,7 +176,7 @@ fields:
     unreachable: It is suspect, and neither the witnesses nor the answering node get an answer from it. This comes
       seconds before `failed`, and ends if it answers again.
     via: A relay, if the member answers through it but not the direct pings of the responding node.
-    probation: It is running, but stays failed because it flaps or answers few pings. It becomes alive after
+    probation: It has returned, but stays failed because it flaps or answers few pings. It becomes alive after
       `verdict.probation`, or twice that, without an accusation.
     probation_until: When the probation ends, unless the member is suspected again. Absent in events.
     local: It is the responding node.

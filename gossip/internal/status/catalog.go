@@ -76,8 +76,8 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Command: "heartbeat help keygen"},
 })
 
-// probationMessage words member_failed for a member that runs.
-const probationMessage = "member $member is running, but on probation: it is listed as failed for about " +
+// probationMessage words member_failed for a member on probation, which may have stopped again unnoticed.
+const probationMessage = "member $member has returned, but is on probation: it is listed as failed for about " +
 	"$probation_left more, unless it is suspected again"
 
 // Finding is a problem as it is shown.

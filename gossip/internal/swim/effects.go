@@ -102,7 +102,7 @@ func (d *Detector) apply(effect membership.Effect) {
 
 func (d *Detector) logProbation(p membership.ProbationBegan) {
 	d.cfg.Log.Info().Str("event", "probation").Str("member", p.Subject).Time("until", p.Until).
-		Msgf("%s is running, but on probation: %s", p.Subject, p.Reason)
+		Msgf("%s has returned, but is on probation: %s", p.Subject, p.Reason)
 }
 
 // inquiry is the lifetime of the probes of one suspect.

@@ -53,8 +53,8 @@ func TestProbationIsVisible(t *testing.T) {
 		n3.signal(syscall.SIGCONT)
 	}
 	eventually(t, n1.shows("failed (on probation, 9m more)", "members"))
-	eventually(t, n1.shows("n3 is running, but on probation: it is listed as failed for about ", "status"))
-	eventually(t, n1.logged("n3 is running, but on probation", "until"))
+	eventually(t, n1.shows("n3 has returned, but is on probation: it is listed as failed for about ", "status"))
+	eventually(t, n1.logged("n3 has returned, but is on probation", "until"))
 	if out, _, code := heartbeat(t, nil, "status", "--api", n1.api); code != 1 || strings.Contains(out, "is unreachable") {
 		t.Errorf("status exits with %d:\n%s", code, out)
 	}
