@@ -113,6 +113,7 @@ func faultLoad(runs []oracle.RunResult, withJoin bool) (f result.FaultLoad) {
 			continue
 		}
 		f.Seeds++
+		f.FalsePositives += run.Verdicts.False()
 		include(&run.Load)
 		if withJoin && run.JoinLoad != nil {
 			include(run.JoinLoad)

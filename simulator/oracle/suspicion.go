@@ -39,7 +39,7 @@ type Suspicion struct {
 type SuspicionStep struct {
 	// At is when the first node took the step.
 	At Number `json:"at_s"`
-	// Kind is fault, repair, accusation, testimony, verdict, group, refutation, return, lapse or leave.
+	// Kind is fault, repair, accusation, testimony, verdict, group, refutation, late, return, lapse or leave.
 	Kind string `json:"kind"`
 	// Text says what happened, and Spread how it reached the other nodes.
 	Text   string `json:"text"`

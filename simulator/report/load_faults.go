@@ -27,9 +27,13 @@ func faultLoadRow(p result.FaultPoint) []string {
 	return cells
 }
 
-// faultLoadWarnings names the runs that are missing from the figures.
+// faultLoadWarnings names the runs that are missing from the figures, and those with false positives.
 func faultLoadWarnings(points []result.FaultPoint) (warnings []string) {
 	for _, p := range points {
+		if ours, theirs := p.Measured.FalsePositives, p.Memberlist.FalsePositives; ours+theirs > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s, %d nodes: %s; memberlist had %d.",
+				p.Fault, p.Nodes, many(ours, "false positive"), theirs))
+		}
 		if why := p.Measured.BrokenOff; why != "" {
 			warnings = append(warnings, fmt.Sprintf("%s, %d nodes: %s.", p.Fault, p.Nodes, why))
 		}

@@ -178,12 +178,24 @@ func (s *sheet) grid(pl plane, o *overview) {
 		}
 	}
 	s.words(2, nil, similarText(similar))
-	starred := slices.ContainsFunc(visible.columns, func(c armColumn) bool { return slices.ContainsFunc(c.readings, c.qualifies) })
-	footnotes.add(starred, "* Not in every case.")
+	examples := starredExamples(visible.columns)
+	footnotes.add(examples != "", "* Has exceptions, as in: %s.", examples)
 	footnotes.add(len(omitted) > 0, "Only with --details: %s.", strings.Join(omitted, "; "))
 	for _, note := range append(phrases{strings.Join(footnotes, " ")}, visible.notes()...) {
 		s.words(0, &styleDim, note)
 	}
+}
+
+// starredExamples spells out the first starred reading of each measure, because a grid has no room for remarks.
+func starredExamples(columns []armColumn) string {
+	var examples []string
+	for _, c := range columns {
+		if i := slices.IndexFunc(c.readings, c.qualifies); i >= 0 {
+			r := c.readings[i]
+			examples = append(examples, c.name()+" "+r.text+r.remark)
+		}
+	}
+	return strings.Join(examples, "; ")
 }
 
 func (pl plane) table(columns []*armColumn) *grid {
@@ -215,13 +227,13 @@ func (pl plane) table(columns []*armColumn) *grid {
 	return t
 }
 
-// gridExpectations is missedExpectations in one line.
-func gridExpectations(points []result.Arm) []check {
+// gridExpectations is missedExpectations in one line. Several misses become a note: a sweep leaves the conditions that
+// the expectations were written for on purpose.
+func gridExpectations(points []result.Arm) (checks []check, note string) {
 	missed := missedExpectations(points)
 	if len(missed) < 2 {
-		return missed
+		return missed, ""
 	}
 	failing := slices.DeleteFunc(slices.Clone(points), func(p result.Arm) bool { return p.Result.Holds() })
-	text := fmt.Sprintf("some are missed at %d of %d points", len(failing), len(points))
-	return []check{{Expected: "the scenario's own expectations", Text: text}}
+	return nil, fmt.Sprintf("%d of %d points miss expectations written for the unchanged scenario.", len(failing), len(points))
 }

@@ -83,3 +83,19 @@ func TestResultsMayGainFields(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestGridExplainsItsMarks(t *testing.T) {
+	column := armColumn{
+		measure:  measure{title: disseminationTitle, seconds: true},
+		readings: []reading{{text: "9ms"}, {text: "51ms", remark: " in 3/40 cases"}},
+	}
+	if got := starredExamples([]armColumn{column}); got != "all know a suspicion after 51ms in 3/40 cases" {
+		t.Error(got)
+	}
+	lossy := sweepPoint("b", "", 3, 3)
+	lossy.Result.Checks = []oracle.Outcome{{Expected: "no verdicts"}, {Expected: "no suspicions"}}
+	checks, note := gridExpectations([]result.Arm{sweepPoint("a", "", 3, 0), lossy})
+	if checks != nil || !strings.HasPrefix(note, "1 of 2 points miss expectations") {
+		t.Error(checks, note)
+	}
+}

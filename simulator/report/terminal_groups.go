@@ -246,7 +246,9 @@ func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 		s.words(0, &styleDim, strings.Join(o.notes(), " "))
 	default:
 		s.grid(planeOf(sw), o)
-		expectations = gridExpectations(sw.Points)
+		var note string
+		expectations, note = gridExpectations(sw.Points)
+		s.words(0, &styleWarn, note)
 	}
 	s.arms(sw.Points, expectations, opts)
 	return s.flush(w)

@@ -119,6 +119,8 @@ type FaultLoad struct {
 	BusiestSecond     oracle.Number `json:"busiest_second"`
 	BusiestNodeSecond oracle.Number `json:"busiest_node_second"`
 	Sockets           int           `json:"sockets"`
+	// FalsePositives is the total of all runs.
+	FalsePositives int `json:"false_positives,omitempty"`
 	// Joined is the longest time that a cold start took.
 	Joined oracle.Number `json:"joined_s,omitempty"`
 }

@@ -59,6 +59,18 @@ func (g *Log) repair(action int, victim string) *Line {
 	return nil
 }
 
+// recurrence returns the action that turns a flapping fault on again after a repair, or nil.
+func (g *Log) recurrence(repair *Line) *Line {
+	for i := range g.actions {
+		l := &g.actions[i]
+		sameFault := l.Fault == repair.Fault && slices.Equal(l.Nodes, repair.Nodes)
+		if l.Action == "on" && sameFault && l.T >= repair.T {
+			return l
+		}
+	}
+	return nil
+}
+
 // actionVerbs are in the singular and the plural.
 var actionVerbs = map[string][2]string{
 	"kill": {"crashes", "crash"}, "power-off": {"loses power", "lose power"}, "leave": {"leaves", "leave"},

@@ -54,7 +54,11 @@ func (n *narrator) fault() {
 	if len(refutations) > 0 && moment(refutations[0].at) == moment(repair.T) {
 		return
 	}
-	n.say(repair.T, "repair", actionText(repair), "")
+	text := actionText(repair)
+	if next := n.recurrence(repair); next != nil {
+		text = "the fault lifts until " + moment(next.T)
+	}
+	n.say(repair.T, "repair", text, "")
 }
 
 func (n *narrator) accusation() {
@@ -125,8 +129,28 @@ func (n *narrator) group(all []*suspicion) {
 		return
 	}
 	p := n.among(n.s, completions(lost))
-	text := fmt.Sprintf("%s has %d members as %s", n.names[p.events[0].observer], len(lost), states[kind])
+	observer := n.names[p.events[0].observer]
+	text := fmt.Sprintf("%s has %d members as %s", observer, len(lost), states[kind])
+	if total := listed(all, p.events[0]); total > len(lost) {
+		text = fmt.Sprintf("%s has %d as %s, %d by this fault", observer, total, states[kind], len(lost))
+	}
 	n.say(p.first(), "group", text, p.reached("the same"))
+}
+
+// listed counts the members that an event's observer has in that event's state at its time, whatever the cause.
+func listed(all []*suspicion, at event) (count int) {
+	for _, s := range all {
+		inState := false
+		for _, e := range s.events {
+			if e.observer == at.observer && e.at <= at.at && e.kind != testified {
+				inState = e.kind == at.kind
+			}
+		}
+		if inState {
+			count++
+		}
+	}
+	return count
 }
 
 // completions returns the last event of each observer that has one about every subject.
@@ -162,9 +186,26 @@ func (n *narrator) outcome() {
 		n.say(e.at, "lapse", n.names[e.observer]+" drops the suspicion", p.reached("alive"))
 	case raised && !restarted:
 		n.say(e.at, "refutation", n.subject+" refutes"+incarnation(" with incarnation %d", e), p.known())
+		n.lateRefutation(ends)
 	default:
 		n.say(e.at, "return", n.subject+" is back"+incarnation(" with incarnation %d", e), p.known())
 	}
+}
+
+// lateRefutation explains a verdict that follows the refutation: its observer had not received that yet.
+func (n *narrator) lateRefutation(ends []event) {
+	verdict, found := n.s.verdict()
+	accusedAgain := verdict.incarnation > n.s.events[0].incarnation
+	if !found || accusedAgain || verdict.at < ends[0].at {
+		return
+	}
+	observer := n.names[verdict.observer]
+	i := slices.IndexFunc(ends, func(e event) bool { return e.observer == verdict.observer })
+	if i < 0 {
+		n.say(verdict.at, "late", "the refutation has not reached "+observer, "")
+		return
+	}
+	n.say(ends[i].at, "late", "the refutation reaches "+observer+" too late", "")
 }
 
 // incarnation is empty if the engine did not record one.

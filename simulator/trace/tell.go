@@ -48,12 +48,20 @@ func Tell(w io.Writer, r io.Reader, member string) (string, error) {
 	if g.truncated {
 		b.WriteString("The trace reached its size limit, so later steps and nodes may be missing.\n")
 	}
-	if len(all) > 1 {
-		var subjects []string
-		for _, other := range all {
-			subjects = append(subjects, g.names[other.subject])
+	var others []string
+	for _, other := range all {
+		if other.subject != s.subject {
+			others = append(others, g.names[other.subject])
 		}
-		fmt.Fprintf(&b, "\nThe run has other suspicions too. Suspected: %s.\n", enumerate(distinct(subjects)))
+	}
+	if len(all) > 1 {
+		b.WriteString("\n")
+	}
+	if own := len(all) - len(others); own > 1 {
+		fmt.Fprintf(&b, "This is one of %d suspicions of %s.\n", own, g.names[s.subject])
+	}
+	if len(others) > 0 {
+		fmt.Fprintf(&b, "Other suspected members: %s.\n", enumerate(distinct(others)))
 	}
 	_, err = io.WriteString(w, b.String())
 	return g.names[s.subject], err

@@ -63,6 +63,17 @@ func TestTell(t *testing.T) {
 			`1.00s 2 nodes lose power
 			7.00s n1 declares n3 failed failed at all 2 by 7.01s
 			8.00s n1 has 2 members as failed the same at all 2 by 8.01s`, "[]"},
+		"a late refutation": {"1 n1,n2 suspected n4 1; 2 n2 refuted n4 2; 7 n1 failed! n4 1; 9 n1 joined n4 2",
+			"by 7.00s 9.00s the refutation reaches n1 too late", "[]"},
+		"a lost refutation": {"1 n1,n2 suspected n4 1; 2 n2 refuted n4 2; 7 n1 failed! n4 1",
+			"by 7.00s 7.00s the refutation has not reached n1", "[]"},
+		"a flapping fault": {"1 on n4; 2 n1 suspected n4 1; 3 off n4; 4 n1 refuted n4 2; 5 on n4",
+			"3.00s the fault lifts until 5.00s", "[]"},
+		"two faults at once": {
+			"1 power-off n3; 1 power-off n4; 1 kill n2; 6 n1 failed n3 1; 7 n1 failed n2 1; 8 n1 failed n4 1",
+			"8.00s n1 has 3 as failed, 2 by this fault", "[]"},
+		"other suspicions": {"1 n1,n2 suspected n4 1; 2 n1,n2 refuted n4 2; 3 n1 suspected n4 2; 4 n1 suspected n3 1",
+			"This is one of 2 suspicions of n4. Other suspected members: n3.", "[]"},
 		"one side of a cut": {"1 on n4; 2 n1,n2 suspected n4 1; 3 off n4; 4 n1,n2 lapsed n4 1",
 			`1.00s a cut
 			2.00s n1 suspects n4 (incarnation 1) 2 of 3 know after 10 ms

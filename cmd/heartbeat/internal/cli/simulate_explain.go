@@ -46,7 +46,9 @@ func (a *app) simulateExplain(c *cli.Context) error {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
-		return usagef("cannot find the trace: %w", err)
+		return usagef("cannot find the trace: %w; %s", err, runFirstHint)
+	case !info.IsDir() && slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
+		return usagef("%s is not a trace; %s", path, runFirstHint)
 	case !info.IsDir() && (c.IsSet("seed") || c.IsSet("arm")):
 		return usagef("--seed and --arm require a directory, but %s is a file", path)
 	case !info.IsDir():
@@ -105,6 +107,7 @@ func (a *app) simulateExplain(c *cli.Context) error {
 }
 
 const (
+	runFirstHint = "to explain a scenario, first run `heartbeat simulate run SCENARIO --out DIR`, then explain DIR"
 	timelineHint = "Use --node with --details to see a node's timeline.\n"
 	detailsHint  = "Add --details for every record, or --node for another member.\n"
 )
