@@ -3128,8 +3128,8 @@ components:
           description: Unique in the cluster.
           type: string
         probation:
-          description: It has returned, but stays failed because it flaps or answers few pings. It becomes alive after
-            `verdict.probation`, or twice that, without an accusation.
+          description: It has returned, but stays failed because it flaps or answers few pings. It becomes alive
+            after `verdict.probation`, or twice that, without an accusation.
           type: boolean
         probation_until:
           description: When the probation ends, unless the member is suspected again. Absent in events.
