@@ -463,22 +463,3 @@ func TestEachSplitOverturnsOnce(t *testing.T) {
 		z.accuse(massSize, z.members-1)
 	}
 }
-
-// Rules 14 and 15: accusations, and answers that give no mark, would keep an overload going.
-func TestCongestedNodeReliesOnTheRoll(t *testing.T) {
-	for _, congested := range []bool{false, true} {
-		z := loseThird(t, 20)
-		z.step(Congested{Congested: congested})
-		z.result = func(p *Probed) { p.Postponed = true }
-		z.pass(7 * time.Second)
-		if got := z.core.rounds.open.split; got == congested {
-			t.Errorf("congested: %v; the third round counts as a split: %v", congested, got)
-		}
-		z.mark = roll.Present
-		z.pass(time.Second)
-		z.deliver(z.core.rounds.latest.Next())
-		if got := z.core.Pressure().RollReplacesGossip; got != congested {
-			t.Errorf("congested: %v; a round after the event replaces accusations: %v", congested, got)
-		}
-	}
-}

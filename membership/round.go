@@ -173,10 +173,8 @@ func (c *Core) beginRound(number roll.Round, roster []*row) {
 		previous: before, roundProbes: roundProbes{probed: map[*row]bool{}}, done: map[*row]bool{},
 	}
 	eventOver := c.table.counts[Suspect] < massSize && c.table.counts[Failed] < massSize
-	// Accusations, and answers that give no mark, would each keep an overload going (capacity.yaml).
-	calm := c.now >= c.afterCongestion(0)
-	o.trailing = calm && eventOver && number == c.rounds.latest.Next()
-	mayHaveVerdicts := (calm && c.rounds.lasting) || c.table.counts[Failed] >= massSize
+	o.trailing = eventOver && number == c.rounds.latest.Next()
+	mayHaveVerdicts := c.rounds.lasting || c.table.counts[Failed] >= massSize
 	o.split = o.uniform && mayHaveVerdicts
 	c.rounds.lasting = o.split || (before != nil && c.manySuspects())
 	o.self = o.index(c.self)
