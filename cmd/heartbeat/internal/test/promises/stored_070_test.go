@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Package agent opens identity and members.snapshot of 0.7.0, and package board its board.
+// Package agent opens the identity of 0.7.0, package joining its members.snapshot, and package board its board.
 
 func TestStoredIncidentContinues(t *testing.T) {
 	a := startOn(t, map[string][]byte{
