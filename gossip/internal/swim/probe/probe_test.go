@@ -35,6 +35,7 @@ type network struct {
 	ctx     context.Context
 	prober  *Prober
 	pings   *peers.Pings
+	inbound func(*memberlist.Packet) *memberlist.Packet
 	core    *membership.Core
 	began   time.Time
 	direct  time.Duration // the subject's round-trip time
@@ -68,7 +69,8 @@ func (n *network) start(t *testing.T, members byte) *network {
 	local := health.New(time.Second, time.Second/2)
 	contact := isolation.New(nil, local, time.Second, probeTimeout)
 	contact.DisableCheck()
-	packets := tap.New(tapHost{}, tap.Config{PeerTable: table, Health: local, ProbeInterval: time.Hour})
+	anybody := func(netip.Addr) bool { return true }
+	packets := tap.New(tapHost{}, tap.Config{PeerTable: table, Health: local, ProbeInterval: time.Hour, Allowed: anybody})
 	packets.Wrap(n)
 	n.pings = &packets.Pings
 	n.prober = New(n, Config{
@@ -83,14 +85,14 @@ type tapHost struct{ tap.Node }
 
 func (tapHost) Address() netip.AddrPort { return member(1).Addr }
 
-func (n *network) SetInbound(func(*memberlist.Packet) *memberlist.Packet) {}
-func (n *network) Inject(*memberlist.Packet)                              {}
-func (n *network) Refused(netip.AddrPort, time.Time) bool                 { return n.refuses }
-func (n *network) Left() bool                                             { return false }
-func (n *network) Health() int                                            { return 0 }
-func (n *network) ConnectionClosed(string) bool                           { return n.closed }
-func (n *network) Heard(membership.Target, peers.Answer)                  {}
-func (n *network) Go(f func(context.Context)) bool                        { go f(n.ctx); return true }
+func (n *network) SetInbound(f func(*memberlist.Packet) *memberlist.Packet) { n.inbound = f }
+func (n *network) Inject(*memberlist.Packet)                                {}
+func (n *network) Refused(netip.AddrPort, time.Time) bool                   { return n.refuses }
+func (n *network) Left() bool                                               { return false }
+func (n *network) Health() int                                              { return 0 }
+func (n *network) ConnectionClosed(string) bool                             { return n.closed }
+func (n *network) Heard(membership.Target, peers.Answer)                    {}
+func (n *network) Go(f func(context.Context)) bool                          { go f(n.ctx); return true }
 
 func (n *network) View() *membership.View {
 	n.mu.Lock()
@@ -307,4 +309,21 @@ func TestProbeWaitsAsLongAsRoundTripsTake(t *testing.T) {
 			t.Errorf("it took %d pings, or has not answered", n.sent)
 		}
 	})
+}
+
+// When a brief cut ends, a connection succeeds although the ping before it was lost.
+func TestAnswerByTCPAloneIsVerified(t *testing.T) {
+	for direct, blocked := range map[time.Duration]bool{quick: false, lost: true} {
+		synctest.Test(t, func(t *testing.T) {
+			n := (&network{direct: direct}).start(t, 4)
+			from := net.UDPAddrFromAddrPort(member(3).Addr)
+			n.inbound(&memberlist.Packet{Buf: wire.EncodeAck(1), From: from, Timestamp: time.Now()})
+			n.prober.AnsweredByTCP("n2")
+			atOnce := n.prober.NeedsTCP("n2")
+			time.Sleep(2 * probeTimeout)
+			if later := n.prober.NeedsTCP("n2"); atOnce || later != blocked {
+				t.Errorf("UDP is blocked: %v; it needs TCP at once: %v, and later: %v", blocked, atOnce, later)
+			}
+		})
+	}
 }

@@ -23,7 +23,9 @@ type route struct {
 	offered string    // a member that claims to hear the subject, or empty
 	cut     bool      // a series of direct pings was unanswered, while the relay worked
 	testing bool      // that series is in progress
-	tcpOnly time.Time // when it last answered by TCP alone (tcponly.go)
+
+	tcpOnly    time.Time // when it last answered by TCP alone (tcponly.go)
+	testingUDP bool      // testUDP has begun
 
 	refusedSince time.Time // the first refusal by the member's host; zero if there was none
 	refusedLife  uint32    // the member's process at that time

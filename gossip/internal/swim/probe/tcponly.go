@@ -16,14 +16,34 @@ import (
 // probe intervals, it assumes the same of the others.
 const manyWithoutUDP, tcpMemory = 2, 30
 
-// AnsweredByTCP records that the member has answered a TCP ping, and not the packet before it. It does not block.
+// AnsweredByTCP notes that the member has answered a TCP ping, and not the packet before it. That also happens when a
+// brief cut ends, because only TCP retransmits. So a node that receives packets first pings the member again. It does
+// not block.
 func (e *Prober) AnsweredByTCP(member string) {
 	if !e.cfg.PeerTable.Trusts(member) {
 		return
 	}
+	receives := e.receives()
 	e.routes.mu.Lock()
 	defer e.routes.mu.Unlock()
-	e.routes.entryLocked(member).tcpOnly = time.Now()
+	switch route := e.routes.entryLocked(member); {
+	case !receives, !route.tcpOnly.IsZero():
+		route.tcpOnly = time.Now()
+	case !route.testingUDP:
+		route.testingUDP = e.node.Go(func(ctx context.Context) { e.testUDP(ctx, member, route) })
+	}
+}
+
+// testUDP marks the route as TCP-only unless the member answers a ping, which erases the route.
+func (e *Prober) testUDP(ctx context.Context, member string, route *route) {
+	if m, listed := e.node.View().Member(member); listed {
+		p := e.start(ctx, target(m), plan{pings: 2, spacing: e.cfg.ProbeTimeout / 4, relaysAt: never})
+		p.await(e.timeout(member), func() bool { return p.direct > 0 })
+		p.close()
+	}
+	e.routes.mu.Lock()
+	defer e.routes.mu.Unlock()
+	route.tcpOnly = time.Now()
 }
 
 // NeedsTCP reports whether TCP may be the only direct path to the member. It does not block.

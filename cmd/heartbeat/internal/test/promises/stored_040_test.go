@@ -15,7 +15,7 @@ import (
 )
 
 // The samples in testdata/old/0.4.0 have the files and fields that came after d3755a3; see record.sh there. Package
-// agent opens identity and members.snapshot.
+// agent opens identity, and package joining members.snapshot.
 
 func TestStoredRunsPositionsAndCauses(t *testing.T) {
 	a := startOn(t, map[string][]byte{"voter": unzip(t, old("0.4.0/voter.gz")), "events.db": unzip(t, old("0.4.0/events.db.gz"))})

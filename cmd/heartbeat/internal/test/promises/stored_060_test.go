@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Package agent opens identity and members.snapshot of 0.6.0.
+// Package agent opens the identity of 0.6.0, and package joining its members.snapshot.
 
 func TestStoredSessionsWithTheEndOfARun(t *testing.T) {
 	a := startOn(t, map[string][]byte{"sessions.db": unzip(t, old("0.6.0/sessions.db.gz"))})
