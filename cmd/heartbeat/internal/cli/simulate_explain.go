@@ -47,8 +47,6 @@ func (a *app) simulateExplain(c *cli.Context) error {
 	switch {
 	case err != nil:
 		return usagef("cannot find the trace: %w; %s", err, runFirstHint)
-	case !info.IsDir() && slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
-		return usagef("%s is not a trace; %s", path, runFirstHint)
 	case !info.IsDir() && (c.IsSet("seed") || c.IsSet("arm")):
 		return usagef("--seed and --arm require a directory, but %s is a file", path)
 	case !info.IsDir():
