@@ -463,3 +463,44 @@ func TestEachSplitOverturnsOnce(t *testing.T) {
 		z.accuse(massSize, z.members-1)
 	}
 }
+
+// lastSuspect returns a zone in the rounds after an event. n1 is suspect there, and the peers have stopped marking it.
+func lastSuspect(t *testing.T) *zone {
+	z := loseThird(t, 20)
+	z.mark, z.result = roll.Present, answer
+	z.pass(20 * time.Second)
+	z.size, z.mark = 1, roll.Silent
+	z.result = func(p *Probed) { p.Postponed = true }
+	z.deliver(z.core.rounds.latest.Next())
+	z.pass(2 * time.Second)
+	z.mark = roll.Unknown
+	if z.count(Suspect) != 1 || !z.core.rounds.open.trailing {
+		t.Fatalf("%d suspects, want one in a trailing round", z.count(Suspect))
+	}
+	return z
+}
+
+// Rule 14: a slow node can miss all testimonies, and witnesses that have failed the member do not repeat them.
+func TestRoundsDecideASuspectThatGetsNoQuorum(t *testing.T) {
+	z := lastSuspect(t)
+	z.result = func(*Probed) {}
+	z.pass(15 * time.Second)
+	if z.failed() != 1 {
+		t.Error("the silent member has not failed")
+	}
+}
+
+// Rules 13 and 14: only the probes for marks get through the budget here.
+func TestOneProbeDecidesTheLastSuspect(t *testing.T) {
+	z := lastSuspect(t)
+	z.step(EngineFailed{"n1", 1})
+	z.result = func(p *Probed) {
+		i := z.core.roundProbe(p.Subject, p.Incarnation)
+		p.Postponed = i < 0 || z.core.probing[i].purpose != forMark
+	}
+	z.core.table.get("n1").suspicion.grouped = true
+	z.pass(12 * time.Second)
+	if z.failed() != 1 {
+		t.Error("the silent member has not failed")
+	}
+}

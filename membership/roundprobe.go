@@ -130,10 +130,19 @@ func (c *Core) probeForMark(r *row, reserved bool) int {
 	return 1
 }
 
+// leftToWitnesses reports whether rounds spare a single suspect their probes, for which its final probe would wait. That
+// ends if it has no quorum when its verdict is due: the witnesses may have failed it already, and then no longer testify.
+func (c *Core) leftToWitnesses(r *row) bool {
+	if !c.rounds.open.trailing || r.fact.state != Suspect || r.suspicion.grouped {
+		return false
+	}
+	overdue := r.suspicion.absent && c.now >= c.verdictAt(r)
+	return !overdue || c.checkQuorum(r).reached()
+}
+
 func (c *Core) probeInRound(r *row, why purpose, reserved bool) bool {
 	same := func(p pendingProbe) bool { return p.subject == r.fact.name && p.purpose >= asFinal }
-	single := c.rounds.open.trailing && r.fact.state == Suspect && !r.suspicion.grouped // its final probe would wait
-	if single || len(c.probing) >= maxProbes || slices.ContainsFunc(c.probing, same) {
+	if c.leftToWitnesses(r) || len(c.probing) >= maxProbes || slices.ContainsFunc(c.probing, same) {
 		return false
 	}
 	v := c.cfg.Verdicts
@@ -211,7 +220,7 @@ func (c *Core) probedInRound(index int, in Probed) {
 	if o == nil {
 		return
 	}
-	check, interval := &c.rounds.check, c.cfg.Verdicts.ProbeInterval
+	check := &c.rounds.check
 	switch {
 	case in.Answered && p.purpose == beforeReturns:
 		check.answersUntil, c.rounds.due = c.now+c.roundLength(), c.now
@@ -230,15 +239,27 @@ func (c *Core) probedInRound(index int, in Probed) {
 		o.guesses = max(o.guesses-1, 0)
 		delete(o.probed, r)
 	case p.purpose == beforeVerdicts:
-		repaired := c.now < c.rounds.returnsUntil && !p.kind.waits // silent members have returned since its pings
-		if c.now >= check.retryAt && !repaired {
-			check.silentUntil, check.began, c.rounds.due = c.now+interval, p.began, c.now
-		}
+		c.confirmSilence(p)
 	case p.purpose == forMark && p.accepted && !in.Refused:
 		c.mark(r, roll.Stalled)
 	case p.purpose == forMark:
 		o.silences++
 		c.mark(r, roll.Silent)
+		// Among slow peers, a second probe of the last suspects could wait for the budget round after round.
+		overdue := r.phase == phaseHeldBack && p.began >= c.verdictAt(r)
+		if overdue && !c.manySuspects() {
+			c.confirmSilence(p)
+		}
+	}
+}
+
+// confirmSilence lets the verdicts that are due follow from that unanswered probe.
+func (c *Core) confirmSilence(p pendingProbe) {
+	check := &c.rounds.check
+	repaired := c.now < c.rounds.returnsUntil && !p.kind.waits // silent members have returned since its pings
+	if c.now >= check.retryAt && !repaired {
+		check.silentUntil, check.began = c.now+c.cfg.Verdicts.ProbeInterval, p.began
+		c.rounds.due = c.now
 	}
 }
 
