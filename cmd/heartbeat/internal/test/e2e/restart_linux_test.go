@@ -109,7 +109,7 @@ func TestLoneSurvivorServesAfterARestart(t *testing.T) {
 		t.Errorf("n1 lists %v, want its own instance and the one that still accepts connections", got)
 	}
 	eventually(t, n1.says(0, "health --ready"))
-	eventually(t, n1.says(1, "status", "member n2 has failed"))
+	eventually(t, n1.says(1, "status", "n2 has failed or is unreachable", "heartbeat why n2"))
 	n1.succeed("force-leave", "--prune", "n2")
 	eventually(t, n1.says(0, "status"))
 
