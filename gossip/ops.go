@@ -120,8 +120,8 @@ const maxConfidants = 2
 // longHistory is the number of departed members whose records make a state exchange cost about 20 kB.
 const longHistory = 500
 
-// confide tells the confidants of this node's leave, and reports whether one has accepted it. Each responds with all its
-// records, so with a long history the second is only a fallback.
+// confide tells the confidants of this node's leave, and reports whether one has accepted it. Each responds with all
+// its records, so with a long history the second is only a fallback.
 func (n *Node) confide(ctx context.Context, confidants []string) bool {
 	if len(confidants) > 1 && n.View().Count(membership.Left) >= longHistory {
 		briefly, cancel := context.WithTimeout(ctx, min(n.cfg.ProbeTimeout, timeoutOf(ctx)/2))

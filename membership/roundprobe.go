@@ -130,8 +130,9 @@ func (c *Core) probeForMark(r *row, reserved bool) int {
 	return 1
 }
 
-// leftToWitnesses reports whether rounds spare a single suspect their probes, for which its final probe would wait. That
-// ends if it has no quorum when its verdict is due: the witnesses may have failed it already, and then no longer testify.
+// leftToWitnesses reports whether rounds spare a single suspect their probes, for which its final probe would wait.
+// That ends if it has no quorum when its verdict is due: the witnesses may have failed it already, and then no longer
+// testify.
 func (c *Core) leftToWitnesses(r *row) bool {
 	if !c.rounds.open.trailing || r.fact.state != Suspect || r.suspicion.grouped {
 		return false

@@ -137,7 +137,8 @@ type Info struct {
 
 // Readmission is the wait of a node that has returned after a stop.
 type Readmission struct {
-	// Missing names the members that have failed, or have not been seen since the restart. The member list may lack them.
+	// Missing names the members that have failed, or have not been seen since the restart. The member list may lack
+	// them.
 	Missing []string `json:"missing"`
 }
 

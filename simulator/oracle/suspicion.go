@@ -6,7 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Dissemination sums up how a run's suspicions spread. All accusations of one incarnation of a member are one suspicion.
+// Dissemination sums up how a run's suspicions spread. All accusations of one incarnation of a member are one
+// suspicion.
 type Dissemination struct {
 	// Suspicions counts them all. Failed counts those that led to a verdict, and Refuted those refuted without one.
 	Suspicions int `json:"suspicions"`

@@ -59,7 +59,8 @@ const (
 	paused
 )
 
-// Real engines have the unreachable signal only of the processes that run until the end, so the journal's entries count too.
+// Real engines have the unreachable signal only of the processes that run until the end, so the journal's entries count
+// too.
 var eventKinds = map[string]eventKind{
 	"suspected": suspected, "testified": testified, "failed": failed,
 	KindUnreachable: unreachable, "unreachable": unreachable, KindReachable: reachable, "reachable": reachable,

@@ -61,8 +61,8 @@ func (d *Detector) AgentsAt(ctx context.Context, addrs []netip.AddrPort) (found 
 	return found
 }
 
-// ListedAt reports whether one ping shows that the node at addr lists this node. Its ack then has this node's digest or,
-// while others join too and digests differ, carries this node's alive message as gossip.
+// ListedAt reports whether one ping shows that the node at addr lists this node. Its ack then has this node's digest
+// or, while others join too and digests differ, carries this node's alive message as gossip.
 func (d *Detector) ListedAt(ctx context.Context, addr netip.AddrPort) (listed bool) {
 	d.Drain()
 	own, hasDigest := d.digests.Own()

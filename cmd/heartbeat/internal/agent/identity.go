@@ -35,8 +35,8 @@ type identity struct {
 	Addr netip.AddrPort `json:"addr,omitzero"`
 	// Member says that the node has had other members at Addr.
 	Member bool `json:"member,omitempty"`
-	// Unconfirmed says that the directory has come to this Place or Addr under its old name, and that the cluster has not
-	// accepted it under that name. If it is renamed now, it is a clone.
+	// Unconfirmed says that the directory has come to this Place or Addr under its old name, and that the cluster has
+	// not accepted it under that name. If it is renamed now, it is a clone.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// Beside are some addresses that the host had at the same time as Addr, in other subnets of its family.
 	Beside []netip.Addr `json:"beside,omitempty"`
