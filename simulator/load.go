@@ -77,17 +77,18 @@ func LoadCurve(ctx context.Context, nodes []int, opts LoadOptions) (*result.Load
 		c.Points = append(c.Points, point)
 		arms = append(arms, Arm{Label: fmt.Sprintf("nodes=%d", n), Set: []string{fmt.Sprintf("nodes=%d", n)}})
 	}
+	exps, err := experimentsOf(e, arms)
+	if err != nil {
+		return nil, err
+	}
 	var aborted error
-	done, partial, err := runEach(ctx, e, arms, opts.Options, func(i int, res *result.Result) {
+	done, partial, err := runEach(ctx, exps, arms, opts.Options, func(i int, res *result.Result) {
 		if brokenOff := measure(&c.Points[i], res); brokenOff != "" {
 			aborted = cmp.Or(aborted, fmt.Errorf("%s: %s", arms[i].Label, brokenOff))
 		} else if opts.Measured != nil {
 			opts.Measured(c.Points[i])
 		}
 	})
-	if done == nil {
-		return nil, err
-	}
 	c.Points, c.Partial = c.Points[:len(done)], partial
 	err = cmp.Or(err, aborted)
 	if err != nil || partial {

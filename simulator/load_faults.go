@@ -81,7 +81,12 @@ func measureFaults(ctx context.Context, c *result.LoadCurve, experiments []*Expe
 		fault, nodes := e.Scenario.Name, e.Scenario.Cluster.Nodes
 		label := fmt.Sprintf("%s, nodes=%d", fault, nodes)
 		arms := []Arm{{Label: label}, {Label: label + ", memberlist", Set: []string{"detector=" + scenario.Upstream}}}
-		done, partial, err := runEach(ctx, e, arms, opts, nil)
+		both, err := experimentsOf(e, arms)
+		if err != nil {
+			c.Partial = true
+			return err
+		}
+		done, partial, err := runEach(ctx, both, arms, opts, nil)
 		if partial || err != nil {
 			c.Partial = true
 			return err

@@ -192,22 +192,23 @@ func parseRange(text string) ([]string, error) {
 	return nil, fmt.Errorf("invalid range %s: both ends and the step must all be numbers, shares such as 1%%, or durations such as 100ms", text)
 }
 
-// runArms is runEach, followed by the runs with the faults that the scenario lacks.
+// runArms is runEach, followed by the runs with the faults that the scenario lacks. It returns no arms if one
+// cannot be run at all, since then nothing was.
 func runArms(ctx context.Context, e *Experiment, arms []Arm, opts Options) (done []result.Arm, partial bool, err error) {
 	opts.TraceDir = ""
-	done, partial, err = runEach(ctx, e, arms, opts, nil)
-	if partial || err != nil {
-		return done, partial, err
-	}
-	exps, err := experiments(e, arms)
+	exps, err := experimentsOf(e, arms)
 	if err != nil {
 		return nil, false, err
+	}
+	done, partial, err = runEach(ctx, exps, arms, opts, nil)
+	if partial || err != nil {
+		return done, partial, err
 	}
 	partial, err = runExtra(ctx, exps, done, opts)
 	return done, partial, err
 }
 
-func experiments(e *Experiment, arms []Arm) (exps []*Experiment, err error) {
+func experimentsOf(e *Experiment, arms []Arm) (exps []*Experiment, err error) {
 	for _, arm := range arms {
 		exp, err := arm.of(e)
 		if err != nil {
@@ -218,16 +219,12 @@ func experiments(e *Experiment, arms []Arm) (exps []*Experiment, err error) {
 	return exps, nil
 }
 
-// runEach runs what each arm makes of the experiment, and passes each result to finished unless that is nil. It returns
-// the arms that were begun; nil when one cannot be run at all, since then nothing was.
+// runEach runs the experiment of each arm, and passes each result to finished unless that is nil. It returns the arms
+// that were begun.
 func runEach(
-	ctx context.Context, e *Experiment, arms []Arm, opts Options, finished func(arm int, res *result.Result),
+	ctx context.Context, exps []*Experiment, arms []Arm, opts Options, finished func(arm int, res *result.Result),
 ) (done []result.Arm, partial bool, err error) {
 	opts.TraceDir = ""
-	exps, err := experiments(e, arms)
-	if err != nil {
-		return nil, false, err
-	}
 	done = []result.Arm{}
 	for i, exp := range exps {
 		if ctx.Err() != nil {
