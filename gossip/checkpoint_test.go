@@ -11,6 +11,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // remembered returns the sorted names that a run from the host's checkpoint would rejoin through.
@@ -48,6 +49,13 @@ func TestCheckpointRemembersMembers(t *testing.T) {
 		"one has stayed down": {want: "n2=alive n3=failed", run: func(r *restarts) {
 			r.crash(0, 1, 2)
 			r.run(0, 1)
+			time.Sleep(time.Minute)
+		}},
+		"it has long been in another cluster": {want: "other=alive", run: func(r *restarts) {
+			r.crash(0, 1, 2)
+			r.nodes = append(r.nodes, r.start("other", hostAddr(9), false))
+			r.seeds = []string{hostAddr(9)}
+			r.run(0)
 			time.Sleep(time.Minute)
 		}},
 		"a missing member is pruned": {want: "n2=alive", run: func(r *restarts) {
@@ -108,28 +116,34 @@ func TestResumeRefusesUnusableCheckpoints(t *testing.T) {
 	})
 }
 
-// A program written for 0.8.0 saves and restores the parts of a checkpoint by itself.
-func TestDeprecatedExpectCalls(t *testing.T) {
-	leave := func(n *gossip.Node) func(*gossip.Node) []membership.Member {
-		view, stable, departures, joins := n.View(), n.StableView(), n.Departures(), n.JoinHistory()
-		members := slices.DeleteFunc(slices.Collect(view.All()), func(m membership.Member) bool { return m.Local })
-		_ = n.Leave(context.Background()) // nobody confirms it at the last node
-		leaves, asOf := gossip.LeavesAround(view, n.View()), time.Now()
-		return func(n *gossip.Node) []membership.Member {
-			n.Expect(members, asOf)
-			n.ExpectStableView(stable)
-			n.ExpectDepartures(departures)
-			n.ExpectJoinHistory(joins)
-			n.ExpectLeaves(leaves)
-			n.ExpectReadmission(nil)
-			return members
-		}
+// deprecatedLeave saves and restores the parts of a checkpoint, as a program written for 0.8.0 does.
+func deprecatedLeave(n *gossip.Node) func(*gossip.Node) []membership.Member {
+	view, stable, departures, joins := n.View(), n.StableView(), n.Departures(), n.JoinHistory()
+	members := slices.DeleteFunc(slices.Collect(view.All()), func(m membership.Member) bool { return m.Local })
+	_ = n.Leave(context.Background()) // nobody confirms it at the last node
+	leaves, asOf := gossip.LeavesAround(view, n.View()), time.Now()
+	return func(n *gossip.Node) []membership.Member {
+		n.Expect(members, asOf)
+		n.ExpectStableView(stable)
+		n.ExpectDepartures(departures)
+		n.ExpectJoinHistory(joins)
+		n.ExpectLeaves(leaves)
+		n.ExpectReadmission(nil)
+		return members
 	}
+}
+
+func TestDeprecatedExpectCallsAmongAHundred(t *testing.T) {
+	testtier.System(t)
+	testLargeFullStop(t, 100, deprecatedLeave)
+}
+
+func TestDeprecatedExpectCalls(t *testing.T) {
 	for _, c := range fullStops {
 		t.Run(c.name, func(t *testing.T) {
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 				r := newRestartsWith(t, net, c.size, 6*time.Minute, shortRetention)
-				r.deprecatedLeave = leave
+				r.deprecatedLeave = deprecatedLeave
 				c.run(r)
 			})
 		})

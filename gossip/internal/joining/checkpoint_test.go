@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -176,5 +177,25 @@ func TestCheckpointsOfReleases(t *testing.T) {
 		if c, err := decodeCheckpoint(data); err != nil || !bytes.Equal(c.encode(), data) {
 			t.Errorf("the snapshot of %s (%v) was:\n%s\nand is:\n%s", release, err, data, c.encode())
 		}
+	}
+}
+
+// The bound on a checkpoint costs the members that come last.
+func TestAliveMembersAreSavedFirst(t *testing.T) {
+	now, addr := time.Now(), netip.MustParseAddrPort("10.0.0.1:7946")
+	core, err := membership.New(membership.Config{Self: "self"}, now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	core.Step(now, membership.Record{Name: "failed", Addr: addr, State: membership.Failed})
+	core.Step(now, membership.Joined{Name: "running", Addr: addr, Incarnation: 1})
+	var c checkpoint
+	c.addMembers(core.View(now), []savedMember{{Name: "earlier", Addr: addr}, {Name: "running", Addr: addr}})
+	var got []string
+	for _, m := range c.Members {
+		got = append(got, m.Name)
+	}
+	if want := []string{"running", "failed", "earlier"}; !slices.Equal(got, want) {
+		t.Errorf("the order is %q, want %q", got, want)
 	}
 }
