@@ -51,12 +51,20 @@ func (f *fleet) close() {
 }
 
 func (f *fleet) start(name, addr string, ephemeral bool) *gossip.Node {
+	return f.startWith(f.config(name, addr, ephemeral))
+}
+
+func (f *fleet) config(name, addr string, ephemeral bool) gossip.Config {
 	cfg, began := gossip.LAN(), f.began
 	cfg.Name, cfg.Transport, cfg.Ephemeral = name, f.net.Host(addr).Transport(), ephemeral
 	cfg.Clock = func() time.Duration { return time.Since(began) }
 	if f.edit != nil {
 		f.edit(&cfg)
 	}
+	return cfg
+}
+
+func (f *fleet) startWith(cfg gossip.Config) *gossip.Node {
 	n, err := gossip.Start(f.t.Context(), cfg)
 	if err != nil {
 		f.t.Fatal(err)

@@ -31,8 +31,9 @@ type ResumeOptions struct {
 }
 
 // Resume gives a new node the last Checkpoint of its previous run, and returns the members to pass to Rejoin. Call it
-// once, right after Start. A nil checkpoint means that this is the first run. If the checkpoint is damaged, has a newer
-// version or belongs to another cluster, Resume returns an error and changes nothing.
+// right after a Start with Config.AwaitResume. A nil checkpoint restores nothing, as in the first run. If the
+// checkpoint is damaged, has a newer version or belongs to another cluster, Resume returns an error, and the node runs
+// as a new one.
 //
 // The node then counts its former members toward the majority, so that nodes which restart beyond a partition do not
 // take their side for the whole cluster. If it had left, it counts itself only after its readmission. It reports absent
@@ -40,6 +41,7 @@ type ResumeOptions struct {
 // records them as failed, or as left if they had left. If the checkpoint is so old that others may have forgotten a
 // leave (21 hours by default), its members serve only to rejoin.
 func (n *Node) Resume(checkpoint []byte, opts ResumeOptions) ([]membership.Member, error) {
+	defer n.detector.ReleaseInbound()
 	if checkpoint == nil {
 		return nil, nil
 	}

@@ -269,6 +269,9 @@ type Config struct {
 	Logger zerolog.Logger
 	// Resolver resolves the names of seeds. The default is net.DefaultResolver.
 	Resolver Resolver
+	// AwaitResume makes other members' messages wait until Node.Resume is called. Set it if the program saves
+	// checkpoints. Otherwise a member that arrives between Start and Resume counts the node without a readmission.
+	AwaitResume bool
 	// Transport replaces the UDP and TCP sockets, for the simulator and for
 	// tests; Bind and Port are then not opened.
 	Transport memberlist.Transport

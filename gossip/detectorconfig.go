@@ -55,7 +55,7 @@ func (n *Node) detectorConfig() swim.Config {
 		Config: n.memberlistConfig(), Adjust: c.Engine, Sockets: n.sockets, Networks: c.AllowedNetworks,
 		Verdicts: c.verdicts(), HealInterval: c.HealInterval, Digests: c.SyncDigest, SyncInterval: c.SyncInterval,
 		MaxMembers: c.MaxMembers, ForgetFailed: c.ForgetFailed, ForgetLeft: c.ForgetLeft, JournalSize: c.JournalSize,
-		Log: c.Logger,
+		Log: c.Logger, HoldInbound: c.AwaitResume,
 	}
 	if c.Keyring != nil {
 		dc.Keys = c.Keyring.ring.Active

@@ -53,6 +53,7 @@ func runWithCheckpoints(ctx context.Context, cfg gossip.Config, file string, see
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	cfg.AwaitResume = true
 	node, err := gossip.Start(ctx, cfg)
 	if err != nil {
 		return err

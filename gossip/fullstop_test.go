@@ -225,3 +225,23 @@ func TestResumedMinorityReleasesNoSession(t *testing.T) {
 		r.wantDeciding(0, 1, 2)
 	})
 }
+
+func TestPeersCannotCountANodeThatIsLoadingItsCheckpoint(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 5, settled)
+		r.stop(0, 1, 2, 3)
+		r.cut(4)
+		r.run(0, 1, 2)
+		r.loading = 5 * time.Second
+		joiner, joined := r.all[0], make(chan error, 1)
+		time.AfterFunc(time.Second, func() {
+			_, err := joiner.Join(t.Context(), []string{hostAddr(3)})
+			joined <- err
+		})
+		r.run(3)
+		if err := <-joined; err != nil {
+			t.Errorf("the join did not wait for Resume: %v", err)
+		}
+		r.wantDeciding(4)
+	})
+}

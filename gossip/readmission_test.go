@@ -27,6 +27,8 @@ type restarts struct {
 	saved []savedRun
 	steps []string
 	seeds []string
+	// loading is the time between Start and Resume.
+	loading time.Duration
 	// sessionDir has the session stores, if it is set.
 	sessionDir string
 	// deprecatedLeave replaces Leave and Checkpoint, and its result replaces Resume.
@@ -99,8 +101,11 @@ func (r *restarts) crash(hosts ...int) {
 func (r *restarts) run(hosts ...int) {
 	for _, i := range hosts {
 		r.note("start n%d", i+1)
-		n, saved := r.start(fmt.Sprint("n", i+1), hostAddr(i), false), r.saved[i]
+		cfg := r.config(fmt.Sprint("n", i+1), hostAddr(i), false)
+		cfg.AwaitResume = r.saved[i].deprecatedResume == nil
+		n, saved := r.startWith(cfg), r.saved[i]
 		r.all[i], r.nodes = n, append(r.nodes, n)
+		time.Sleep(r.loading)
 		members := gossip.MustResume(r.t, n, saved.checkpoint)
 		if saved.deprecatedResume != nil {
 			members = saved.deprecatedResume(n)

@@ -76,17 +76,18 @@ func TestSettingsRoundTrip(t *testing.T) {
 // is forgotten in the table would silently keep its default.
 func TestEveryFieldHasASetting(t *testing.T) {
 	notByName := map[string]string{
-		"Profile":   "chosen as a whole",
-		"Keyring":   "a file of its own",
-		"IPv4Only":  "whether network.bind is given",
-		"Logger":    "not a value",
-		"Resolver":  "not a value",
-		"Transport": "not a value",
-		"Engine":    "not a value",
-		"Clock":     "not a value",
-		"Version":   "known to the program",
-		"API":       "known to the program",
-		"VoterFile": "known to the program",
+		"Profile":     "chosen as a whole",
+		"Keyring":     "a file of its own",
+		"IPv4Only":    "whether network.bind is given",
+		"Logger":      "not a value",
+		"Resolver":    "not a value",
+		"Transport":   "not a value",
+		"Engine":      "not a value",
+		"AwaitResume": "describes the program",
+		"Clock":       "not a value",
+		"Version":     "known to the program",
+		"API":         "known to the program",
+		"VoterFile":   "known to the program",
 	}
 	documented := settingsByField(t)
 	for i := range reflect.TypeFor[Config]().NumField() {

@@ -77,6 +77,7 @@ func (n *node) start(ctx context.Context) error {
 	cfg.Name = n.name()
 	cfg.Transport = endpoint
 	cfg.Clock = n.clock
+	cfg.AwaitResume = true
 	cfg.Engine = fabric.OnFailedProbe(n.probeFailed)
 	g, err := gossip.Start(ctx, cfg)
 	if err != nil {

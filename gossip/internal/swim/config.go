@@ -43,6 +43,8 @@ type Config struct {
 	ReplyAddress bool
 	// SendMayBlock sends the detector's packets in the background, for a transport that dials in WriteTo.
 	SendMayBlock bool
+	// HoldInbound leaves packets and streams in the transport's queues until Detector.ReleaseInbound.
+	HoldInbound bool
 
 	// Verdicts has the rules' settings. If it is nil, memberlist alone declares members failed.
 	Verdicts *membership.Verdicts

@@ -141,6 +141,9 @@ func (d *Detector) Start(hooks Hooks) error {
 	return nil
 }
 
+// ReleaseInbound ends Config.HoldInbound. Further calls do nothing.
+func (d *Detector) ReleaseInbound() { d.tap.ReleaseInbound() }
+
 // vouchedRounds is for how many gossip rounds a member that is gone here, but alive elsewhere, still gets gossip. That
 // is long enough for it to refute and be readmitted.
 const vouchedRounds = 5 * heal.SettleRounds
@@ -183,7 +186,8 @@ func (d *Detector) buildParts() {
 		GossipInterval: c.GossipInterval, GossipNodes: c.GossipNodes,
 		PeerTable: d.table, Contact: d.contact, Scheduler: d.scheduler, Health: d.health, Logger: c.Log,
 		CarryInAcks: c.CarryInAcks, AdmitAny: c.AdmitAny, ReplyAddress: c.ReplyAddress, SendMayBlock: c.SendMayBlock,
-		PacketSize: c.UDPBufferSize, Disowned: disowned, Excluded: d.hooks.Excluded, StreamTimeout: c.TCPTimeout,
+		HoldInbound: c.HoldInbound,
+		PacketSize:  c.UDPBufferSize, Disowned: disowned, Excluded: d.hooks.Excluded, StreamTimeout: c.TCPTimeout,
 		Withholds: d.withholds, OnAlive: d.noteAlive,
 	})
 	probing := probe.Config{
@@ -363,6 +367,7 @@ func (d *Detector) Close() error {
 	d.turn.Lock()
 	d.leaving.Lock()
 	d.tap.FinishProbes(d.cfg.ProbeInterval * time.Duration(d.cfg.AwarenessMaxMultiplier))
+	d.ReleaseInbound() // memberlist's own transport shuts down only once its last stream has been taken
 	err := d.list.Shutdown()
 	d.leaving.Unlock()
 	d.turn.Unlock()

@@ -175,6 +175,7 @@ func (a *agent) start(ctx context.Context) error {
 		listeners.main = a.opts.Simulation.API
 	}
 	cfg.Version, cfg.API = a.opts.Version, openAddress(listeners.main)
+	cfg.AwaitResume = true
 	a.node, err = gossip.Start(ctx, cfg)
 	if err != nil {
 		listeners.close()

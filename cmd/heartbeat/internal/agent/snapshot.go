@@ -108,6 +108,7 @@ func (f *snapshotFile) resume(rejoin config.Rejoin, seeds []string, until time.T
 		}
 		return nil
 	})
+	_, _ = f.node.Resume(nil, gossip.ResumeOptions{}) // without a usable snapshot, the node still awaits this call
 	return run
 }
 

@@ -82,7 +82,7 @@ type Config struct {
 	Logger                 zerolog.Logger
 	PacketSize             int // memberlist's UDPBufferSize
 
-	CarryInAcks, AdmitAny, ReplyAddress, SendMayBlock bool // see swim.Config
+	CarryInAcks, AdmitAny, ReplyAddress, SendMayBlock, HoldInbound bool // see swim.Config
 
 	// Disowned, if not nil, reports whether a stranger has the member's address. It may block. It is asked before
 	// memberlist uses a stream that it has dialed with StreamTimeout, if the member was lost by the time it connected.
@@ -120,6 +120,8 @@ type Tap struct {
 	Inject       func(*memberlist.Packet)      // queues a packet for memberlist as if it had arrived; never blocks
 	relay        sync.WaitGroup                // the goroutine of a transport without hooks
 	stop         chan struct{}
+	released     chan struct{} // closed by ReleaseInbound
+	release      sync.Once
 
 	sending  atomic.Int32 // goroutines of write
 	outgoing sync.Pool    // of *outgoing
@@ -148,6 +150,10 @@ func New(node Node, cfg Config) *Tap {
 		options = append(options, wire.AcceptPlain())
 	}
 	t := &Tap{node: node, cfg: cfg, peeker: wire.NewPeeker(cfg.Cluster, cfg.Keys, options...), stop: make(chan struct{})}
+	t.released = make(chan struct{})
+	if !cfg.HoldInbound {
+		t.ReleaseInbound()
+	}
 	t.seenIn = func(s wire.Seen) { t.see(s, membership.SourceInbound) }
 	t.seenUnheeded = func(s wire.Seen) {
 		if s.Kind != wire.Alive {

@@ -108,8 +108,12 @@ func (t *Tap) Wrap(inner memberlist.Transport) memberlist.NodeAwareTransport {
 	return w
 }
 
-// Close ends the relay goroutine, if there is one.
+// ReleaseInbound lets memberlist's two listeners read from the transport. Further calls do nothing.
+func (t *Tap) ReleaseInbound() { t.release.Do(func() { close(t.released) }) }
+
+// Close ends the relay goroutine, if there is one, and lets memberlist's listeners exit.
 func (t *Tap) Close() {
+	t.ReleaseInbound()
 	close(t.stop)
 	t.relay.Wait()
 }
@@ -144,7 +148,13 @@ func (w *tapped) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	return addr, port, err
 }
 
+func (w *tapped) StreamCh() <-chan net.Conn {
+	<-w.tap.released
+	return w.Transport.StreamCh()
+}
+
 func (w *tapped) PacketCh() <-chan *memberlist.Packet {
+	<-w.tap.released
 	if w.relayed != nil {
 		return w.relayed
 	}
