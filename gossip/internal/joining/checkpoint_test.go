@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"slices"
@@ -169,15 +171,29 @@ func TestRejoinPrefersTheLiving(t *testing.T) {
 
 // A field that is no longer read is missing when the content is saved again.
 func TestCheckpointsOfReleases(t *testing.T) {
-	for _, release := range []string{"0.4.0", "0.6.0", "0.6.0/pruned", "0.7.0", "0.8.0"} {
+	for _, release := range []string{"0.4.0", "0.6.0", "0.6.0/pruned", "0.7.0", "0.8.0", "0.9.0"} {
 		data, err := os.ReadFile(oldSamples + release + "/members.snapshot")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c, err := decodeCheckpoint(data); err != nil || !bytes.Equal(c.encode(), data) {
+		if c, err := decodeCheckpoint(data); err != nil || !maps.Equal(fieldsOf(t, c.encode()), fieldsOf(t, data)) {
 			t.Errorf("the snapshot of %s (%v) was:\n%s\nand is:\n%s", release, err, data, c.encode())
 		}
 	}
+}
+
+// fieldsOf ignores the order of a checkpoint's fields, because the agent sorts them.
+func fieldsOf(t *testing.T, data []byte) map[string]string {
+	_, body, _ := bytes.Cut(data, []byte("\n"))
+	var raw map[string]json.RawMessage
+	if err := json.Unmarshal(body, &raw); err != nil {
+		t.Fatal(err)
+	}
+	fields := map[string]string{}
+	for name, value := range raw {
+		fields[name] = string(value)
+	}
+	return fields
 }
 
 // The bound on a checkpoint costs the members that come last.
