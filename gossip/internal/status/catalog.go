@@ -28,7 +28,7 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Command: "heartbeat partitions"},
 	"readmission_pending": {Severity: component.Advice, PerNode: true,
 		Message: "since a stop, readmission is pending for $nodes; start the missing members, " +
-			"or force-leave those that are gone for good",
+			"check the network to those that run, or force-leave those that are gone for good",
 		Command: missingCommand, RunOn: "$node"},
 	"address_unreachable": {Severity: component.Critical, PerNode: true,
 		Message: "gossip with $nodes does not work: $reason", Command: "heartbeat info", RunOn: "$node"},
