@@ -372,6 +372,10 @@ func (n *node) probeNext() {
 	}
 	o := held[n.turn%len(held)]
 	inc := n.peers[o.id].inc
+	// memberlist's ping repeats an accusation. During faults the model omits that, so that more suspicions expire.
+	if n.peers[o.id].state == Suspect && n.now >= faultsUntil {
+		n.send(o, func() { o.accusedBy(n, o, inc) })
+	}
 	n.probe(o, n.cfg.Verdicts.ProbeInterval, func(r probeResult) {
 		if r == (probeResult{answered: true}) && n.health == 0 && n.via[o.id] == "" {
 			return
