@@ -245,3 +245,27 @@ func TestPeersCannotCountANodeThatIsLoadingItsCheckpoint(t *testing.T) {
 		r.wantDeciding(4)
 	})
 }
+
+// Gossip does not carry records, and the only node that has this one shares it with just a few.
+func TestOneNodeThatHeardALeaveSuffices(t *testing.T) {
+	const size, hearer, absent = 30, 28, 29
+	for _, delay := range []time.Duration{2 * time.Second, time.Minute} {
+		t.Run(fmt.Sprint("it starts ", delay, " after the others"), func(t *testing.T) {
+			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+				r := newRestartsWith(t, net, size, settled, func(c *gossip.Config) {
+					if c.Name == fmt.Sprint("n", absent+1) { // its leave must reach the one peer on its side
+						c.GossipNodes, c.RetransmitMult = size, 2*size
+					}
+				})
+				r.seeds = r.seeds[:1]
+				r.cut(hearer, absent)
+				r.stopTogether(0, firstHosts(size)...)
+				net.Heal()
+				r.run(firstHosts(hearer)...)
+				time.Sleep(delay)
+				r.run(hearer)
+				r.awaitDeciding(20*time.Second, firstHosts(absent)...)
+			})
+		})
+	}
+}

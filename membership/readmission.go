@@ -72,6 +72,14 @@ func (c *Core) AwaitsReadmission(name string) bool {
 	return r != nil && r.awaitsReadmission()
 }
 
+// ReadmissionOf returns the step that a running member advertises, and Readmitted for any other.
+func (c *Core) ReadmissionOf(name string) Readmission {
+	if !c.AwaitsReadmission(name) {
+		return Readmitted
+	}
+	return c.table.get(name).returning
+}
+
 // Readmission returns the step that this node has earned, provided that the members that it lists as alive do answer.
 // absent are the members of its last run of which it has no news. unaware are those that had failed when it left.
 // It costs O(n).

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/membership"
 )
@@ -33,6 +34,7 @@ func (j *Joiner) ExpectReadmission(unaware []string) {
 	}
 	last.stable.Store(&stable)
 	j.cfg.AdvertiseReadmission(membership.MissesStayers)
+	j.detector.Go(j.fetchMissedLeaves)
 	j.detector.Go(func(ctx context.Context) {
 		advertised := membership.MissesStayers
 		for pause := j.cfg.GossipInterval; j.cfg.AwaitsReadmission() && wait.For(ctx, pause); {
@@ -55,6 +57,32 @@ func (j *Joiner) ExpectReadmission(unaware []string) {
 			j.correctRecords(last)
 		}
 	})
+}
+
+// fetchMissedLeaves exchanges state with peers that miss nobody, while this node does. After the stop of a large
+// cluster, few nodes may have heard a leave. They share it with a few more, and one that lacks it keeps all waiting.
+func (j *Joiner) fetchMissedLeaves(ctx context.Context) {
+	if !wait.For(ctx, aloneProbes*j.cfg.ProbeInterval) { // most waits end sooner
+		return
+	}
+	for pause := j.cfg.ProbeInterval; j.cfg.AwaitsReadmission() && wait.For(ctx, pause); {
+		if peer, found := j.betterInformedPeer(); found {
+			_ = j.detector.Exchange(peer.Addr) // the next attempt makes up for a failed one
+			pause *= 2                         // this node may be right to wait
+		}
+	}
+}
+
+func (j *Joiner) betterInformedPeer() (peer membership.Member, found bool) {
+	others := random.Shuffled(j.detector.Others())
+	j.detector.Read(func(c *membership.Core) {
+		missesNobody := func(m membership.Member) bool { return c.ReadmissionOf(m.Name) == membership.MissesNobody }
+		i := slices.IndexFunc(others, missesNobody)
+		if i >= 0 && c.ReadmissionOf(j.cfg.Name) == membership.MissesStayers {
+			peer, found = others[i], true
+		}
+	})
+	return peer, found
 }
 
 // PassOnWait precedes the leave of a node that awaits its readmission. Other returning members may be waiting only
