@@ -187,7 +187,7 @@ prebuild:
 .PHONY: test-replay
 test-replay: build ## only the system tests of exact replay, which depends on the Go release
 	@$(TEST_ENV) HEARTBEAT_BIN='$(CURDIR)/$(BIN)' $(GO) test -count=1 -vet=off ./simulator ./simulator/internal/seedtest \
-		-run '^(TestExactReplay|TestEqualSettingsReplayEqually|TestAFailureReplays|TestTheAgentHasTheStockRuntime)$$' $(TESTFLAGS)
+		-run 'Replay|^TestTheAgentHasTheStockRuntime$$' $(TESTFLAGS)
 
 .PHONY: e2e
 e2e: build ## the end-to-end tests of both test and test-e2e; select some with TESTFLAGS="-run NAME"

@@ -77,6 +77,32 @@ func TestExactReplay(t *testing.T) {
 	check("upstream", sources["halves"], "detector=upstream", "encryption=true")
 }
 
+// On a busy machine the replayer waits for its job, and the runtime's own goroutines start meanwhile.
+func TestALateStartReplays(t *testing.T) {
+	testtier.System(t)
+	replayer := filepath.Join(filepath.Dir(built(t)), simulator.ReplayerName)
+	late := filepath.Join(t.TempDir(), simulator.ReplayerName)
+	if err := os.WriteFile(late, []byte("#!/bin/sh\n{ sleep 1; cat; } | '"+replayer+"' child\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	// The start of so many nodes overflows the scheduler's run queue.
+	e, err := simulator.Parse("large.yaml", []byte("{version: 1, name: large, seeds: 1, duration: 3s, "+
+		"cluster: {nodes: 300, warmup: 1s, join: {converged: true}}, timeline: [{at: 0s, kill: n1}]}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	hash := func(replayer string) string {
+		res, err := simulator.Run(t.Context(), e, simulator.Options{Replayer: replayer})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return res.Runs[0].TraceHash
+	}
+	if got, want := hash(late), hash(replayer); got != want {
+		t.Errorf("after a late start the hash is %s instead of %s", got, want)
+	}
+}
+
 func TestEqualSettingsReplayEqually(t *testing.T) {
 	testtier.System(t)
 	opts := simulator.Options{Replayer: filepath.Join(filepath.Dir(built(t)), simulator.ReplayerName)}

@@ -64,8 +64,11 @@ var replayEdits = []edit{
 	{"runtime/select.go", "\t\t\tblockTimerChan(c)\n", "\n"},
 	{"runtime/select.go", "\t// wait for someone to wake us up\n",
 		"\tfor _, i := range pollorder { if c := scases[i].c; c.timer != nil { blockTimerChan(c) } }\n"},
-	// The scavenger wakes by real time. It would shift the point at which a full run queue spills.
-	{"runtime/mgcscavenge.go", "func (s *scavengerState) wake() {\n", "func (s *scavengerState) wake() { if " + replaying + " { return }\n"},
+	// Goroutines outside the bubble become runnable by real time, so they wait in the global queue. In the local one
+	// they would displace the goroutine that runs next, and shift the point at which a full queue spills.
+	prepend("runtime/proc.go", "func runqput(pp *p, gp *g, next bool) {",
+		"if gp.bubble == nil && "+replaying+" { lock(&sched.lock); globrunqput(gp); unlock(&sched.lock); return }"),
+	{"runtime/proc.go", "if pp == nil {\n\t\tn := q.size\n", "if pp == nil || " + replaying + " {\n\t\tn := q.size\n"},
 	// Neither a time slice nor a slow system call lets another goroutine run.
 	{"runtime/proc.go", "pd.schedwhen+forcePreemptNS <= now {", "!" + replaying + " && pd.schedwhen+forcePreemptNS <= now {"},
 	{"runtime/proc.go", "; !sysretake && int64(pd.syscalltick)", "; thread.gp.bubble != nil || !sysretake && int64(pd.syscalltick)"},
@@ -73,10 +76,10 @@ var replayEdits = []edit{
 	{"runtime/proc.go", "if pp.schedtick%61 == 0 &&",
 		"if (runqempty(pp) || !" + replaying + " && pp.schedtick%61 == 0) &&"},
 	// Garbage is collected while the whole bubble is blocked. The moment follows the heap, so it must leave no trace:
-	// pools keep their items, and the collector's goroutines finish first.
+	// pools keep their items. Goroutines outside the bubble get their turn then too, or a test could not time out.
 	{"runtime/synctest.go", "waitReasonSynctestRun, traceBlockSynctest, 0)\n", "waitReasonSynctestRun, traceBlockSynctest, 0); if " +
 		replaying + " && gcController.heapLive.Load() > " + heapGoal +
-		" { gp.bubble = nil; GC(); Gosched(); gp.bubble = bubble }\n"},
+		" { gp.bubble = nil; GC(); gp.bubble = bubble }; if " + replaying + " && !sched.runq.empty() { Gosched() }\n"},
 	{"runtime/mgc.go", "if poolcleanup != nil {", "if poolcleanup != nil && !" + replaying + " {"},
 	// crypto/rand, from which Raft draws its election timeouts. With one P and no time slices, it needs no lock.
 	{"testing/synctest/synctest.go", "\t\"testing\"\n", `crand "crypto/rand"; "math/rand/v2"; "os"; "testing"` + "\n"},

@@ -19,14 +19,21 @@ func TestVirtualTestsAreFoundThroughHelpers(t *testing.T) {
 
 var failure = regexp.MustCompile(`(?s)(trace \w+ at [^\n]*, collected: true).*replay with: ([^\n]*).*failed: TestFails\n`)
 
-// fail runs a command in which only the sample's TestFails must fail, and returns its message and replay command.
-func fail(t *testing.T, command string) (message, replay string) {
+// shell runs a command that needs the seeded runtime in the module's root.
+func shell(t *testing.T, command string) (string, error) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", "unset MAKEFLAGS TESTFLAGS TEST SEED; "+command)
 	cmd.Dir = "../../.."
 	out, err := cmd.CombinedOutput()
 	testtier.Need(t, !strings.Contains(string(out), "its runtime differs"), "a Go release that the overlay fits")
-	found := failure.FindStringSubmatch(string(out))
+	return string(out), err
+}
+
+// fail runs a command in which only the sample's TestFails must fail, and returns its message and replay command.
+func fail(t *testing.T, command string) (message, replay string) {
+	t.Helper()
+	out, err := shell(t, command)
+	found := failure.FindStringSubmatch(out)
 	if err == nil || found == nil {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
@@ -46,5 +53,13 @@ func TestAFailureReplays(t *testing.T) {
 	}
 	if messages[0] == messages[1] {
 		t.Errorf("a new seed changed nothing: %s", messages[0])
+	}
+}
+
+func TestOutsideGoroutinesDoNotChangeAReplay(t *testing.T) {
+	testtier.System(t)
+	out, err := shell(t, "make replay PACKAGE=./simulator/internal/seedtest/testdata/outside TESTFLAGS=-v")
+	if err != nil || !strings.Contains(out, "--- PASS: TestOrder") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
