@@ -96,7 +96,11 @@ func TestALateStartReplays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return res.Runs[0].TraceHash
+		run := res.Runs[0]
+		if run.BrokenOff != "" || run.Suspicion == nil { // empty traces would be equal too
+			t.Fatalf("the run did not reach a suspicion, or was aborted: %q", run.BrokenOff)
+		}
+		return run.TraceHash
 	}
 	if got, want := hash(late), hash(replayer); got != want {
 		t.Errorf("after a late start the hash is %s instead of %s", got, want)
