@@ -32,6 +32,16 @@ type mmsghdr struct {
 	len uint32
 }
 
+// transferNow calls recvmmsg(2) or sendmmsg(2) without telling Go's scheduler. An ordinary system call wakes the
+// runtime's monitor thread, which then polls every 20 µs. That nearly doubles an idle node's context switches.
+//
+// Invariant: a raw call must never block, because it holds up its processor and, at the next garbage collection, the
+// whole process. Package net's sockets are non-blocking, and MSG_DONTWAIT ensures the same for any other.
+func transferNow(call, fd uintptr, first *mmsghdr, count uintptr) (int, syscall.Errno) {
+	n, _, errno := syscall.RawSyscall6(call, fd, uintptr(unsafe.Pointer(first)), count, unix.MSG_DONTWAIT, 0, 0)
+	return int(n), errno
+}
+
 func newBatchReader(conn *net.UDPConn) (*batchReader, error) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
@@ -66,14 +76,14 @@ func (r *batchReader) read() (int, error) {
 
 func (r *batchReader) recvmmsg(fd uintptr) bool {
 	for {
-		n, _, errno := syscall.Syscall6(unix.SYS_RECVMMSG, fd, uintptr(unsafe.Pointer(&r.hdrs[0])), batchSize, 0, 0, 0)
+		n, errno := transferNow(unix.SYS_RECVMMSG, fd, &r.hdrs[0], batchSize)
 		if errno == syscall.EINTR {
 			continue
 		}
 		if errno == syscall.EAGAIN {
 			return false
 		}
-		r.n, r.errno = int(n), errno
+		r.n, r.errno = n, errno
 		return true
 	}
 }
