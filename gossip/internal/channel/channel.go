@@ -35,6 +35,8 @@ type Node interface {
 	Strained() bool
 	// AtFloor reports acute congestion, which explains late answers.
 	AtFloor() bool
+	// NeedsTCP reports whether probes have found that only TCP reaches the member.
+	NeedsTCP(member string) bool
 	// RTT returns the round trip of the member's last answer.
 	RTT(name string) (time.Duration, bool)
 	Go(f func(context.Context)) bool

@@ -27,11 +27,13 @@ type peer struct {
 	mtu        int           // larger packets vanish
 	streamTime time.Duration // until a stream ends
 	readsTCP   bool
+	onlyTCP    bool          // according to its probes
 	lateness   time.Duration // of the answers to pings; the node is congested unless it is 0
 
 	counts struct {
 		sync.Mutex
 		packets, pings, dials, open, peak int
+		searches                          int // for relays
 		delivered                         [][]byte
 	}
 }
@@ -83,13 +85,20 @@ func (p *peer) arrive(message []byte) {
 
 type node struct{ *peer }
 
-func (n node) View() *membership.View       { return n.view }
-func (node) Holds(string) bool              { return true }
-func (node) Plain(netip.AddrPort) bool      { return false }
-func (node) Strained() bool                 { return false }
-func (n node) AtFloor() bool                { return n.lateness > 0 }
-func (node) RelaysTo(string, bool) []string { return nil }
-func (node) OfferRelay(string, string)      {}
+func (n node) View() *membership.View  { return n.view }
+func (node) Holds(string) bool         { return true }
+func (node) Plain(netip.AddrPort) bool { return false }
+func (node) Strained() bool            { return false }
+func (n node) AtFloor() bool           { return n.lateness > 0 }
+func (n node) NeedsTCP(string) bool    { return n.onlyTCP }
+func (node) OfferRelay(string, string) {}
+
+func (n node) RelaysTo(_ string, search bool) []string {
+	if search {
+		n.count(func() { n.counts.searches++ })
+	}
+	return nil
+}
 
 func (n node) RTT(string) (time.Duration, bool) { return 0, false }
 
@@ -164,6 +173,28 @@ func TestCongestionCausesNoDetours(t *testing.T) {
 			}
 		})
 	})
+}
+
+func TestNoRelayIsSoughtWhileOnlyTCPPasses(t *testing.T) {
+	for _, c := range []struct{ onlyTCP, readsTCP, wantSearch bool }{
+		{onlyTCP: true, readsTCP: true},
+		{onlyTCP: true, wantSearch: true},
+		{readsTCP: true, wantSearch: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a, _ := newPair(t)
+			a.mtu, a.streamTime = 0, time.Millisecond
+			a.onlyTCP, a.readsTCP = c.onlyTCP, c.readsTCP
+			for range 2 {
+				a.Overdue(a.member(1))
+				a.send(1, nil)
+				time.Sleep(time.Second)
+			}
+			if searched := a.counts.searches > 0; searched != c.wantSearch {
+				t.Errorf("%+v: %d searches", c, a.counts.searches)
+			}
+		})
+	}
 }
 
 func TestEverySizeArrivesOnce(t *testing.T) {

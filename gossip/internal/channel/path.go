@@ -135,6 +135,7 @@ type route struct {
 func (c *Channel) route(to membership.Member, size int) (r route) {
 	c.testIfDue(to)
 	mayGuess := to.Via == "" && size <= maxSearched && !c.node.AtFloor()
+	var trustsTCP bool
 	c.edit(to, func(p *path) {
 		r.tcp = c.detours(p, to)
 		r.relay = !r.tcp || !p.lanes[small].works
@@ -143,7 +144,11 @@ func (c *Channel) route(to membership.Member, size int) (r route) {
 		if r.notify {
 			p.notified = time.Now()
 		}
+		trustsTCP = r.tcp && p.lanes[small].failures == 0
 	})
+	if trustsTCP && c.node.NeedsTCP(to.Name) { // where only TCP passes, each relay would need connections too
+		r.search = false
+	}
 	return r
 }
 

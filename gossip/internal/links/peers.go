@@ -263,6 +263,22 @@ func (m *Monitor) cutSpacing(view *membership.View) time.Duration {
 	return time.Duration(min(max(cut-free, 0)*view.Len()/10, longest)) * m.cfg.ProbeInterval
 }
 
+// blockedSpacingLocked is the time without background tests after one has found UDP blocked. Like cutSpacing, it leaves
+// the budget to the inquiries, and grows with the cluster only if several links are in doubt.
+func (m *Monitor) blockedSpacingLocked(members int) time.Duration {
+	const free, shortest, longest = 2, 10, 60
+	doubted := 0
+	for _, p := range m.peers {
+		if !p.due.IsZero() {
+			doubted++
+		}
+	}
+	if doubted <= free {
+		return shortest * m.cfg.ProbeInterval
+	}
+	return time.Duration(min(max(2*members, shortest), longest)) * m.cfg.ProbeInterval
+}
+
 func (m *Monitor) setTesting(name string, testing bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -320,6 +336,9 @@ func (m *Monitor) record(o link.Observation, requested bool) link.Observation {
 	repeated, reported := p.State == o.State, p.reported
 	if repeated && o.State != link.OK {
 		o.Since = p.Since
+	}
+	if p.State == link.UDPBlocked && o.State == link.OK { // the next fault must not wait for the spacing of this one
+		m.restAt = o.At
 	}
 	p.Observation, p.due, p.dialFailed = o, o.At.Add(m.confirmAfter()), false
 	if repeated {

@@ -113,6 +113,7 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 	o.Peer, o.Since, o.At = member.Name, began, time.Now()
 	m.pauses.Awake(o.At)
 	_, after, _ := m.pauses.List()
+	members := m.host.Known()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.totals.Tests++
@@ -120,8 +121,8 @@ func (m *Monitor) test(ctx context.Context, member membership.Member, withTCP, b
 	if o.RTT > m.cfg.slow() { // every other node tests this member too
 		m.restAt = o.At.Add(rand.N(60 * m.cfg.ProbeInterval))
 	}
-	if o.State == link.UDPBlocked { // as cutSpacing does for relayed links, this leaves the budget to the inquiries
-		m.restAt = o.At.Add(10 * m.cfg.ProbeInterval)
+	if o.State == link.UDPBlocked {
+		m.restAt = o.At.Add(m.blockedSpacingLocked(members))
 	}
 	return o, after == pauses && ctx.Err() == nil
 }

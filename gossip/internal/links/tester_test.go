@@ -2,6 +2,7 @@ package links
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"sync/atomic"
 	"testing"
@@ -120,5 +121,32 @@ func TestPacketsCountFromTheStartOfTheSilence(t *testing.T) {
 				t.Errorf("%s: heard from = %v", c.name, result.HeardFrom)
 			}
 		})
+	}
+}
+
+func TestManyLinksWithoutUDPAreTestedRarely(t *testing.T) {
+	for _, c := range []struct {
+		members, doubted int
+		want             time.Duration
+	}{{4, 3, 10 * time.Second}, {20, 1, 10 * time.Second}, {20, 3, 40 * time.Second}, {1000, 3, time.Minute}} {
+		m := Component(udpOnlyHost{}, Config{ProbeInterval: time.Second}).API.(*Monitor)
+		for i := range c.doubted {
+			m.noteProbe(fmt.Sprint("n", i), 0, false)
+		}
+		if got := m.blockedSpacingLocked(c.members); got != c.want {
+			t.Errorf("%+v: tests are %v apart", c, got)
+		}
+	}
+}
+
+func TestRepairOfUDPResumesTests(t *testing.T) {
+	m := Component(udpOnlyHost{}, Config{ProbeInterval: time.Second}).API.(*Monitor)
+	now := time.Now()
+	m.restAt = now.Add(time.Minute)
+	for _, state := range []link.State{link.UDPBlocked, link.OK} {
+		m.record(link.Observation{Peer: "peer", State: state, At: now}, false)
+		if resumed := !m.restAt.After(now); resumed != (state == link.OK) {
+			t.Errorf("the link is %v, and tests resume in %v", state, m.restAt.Sub(now))
+		}
 	}
 }
