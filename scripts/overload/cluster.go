@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -26,9 +27,9 @@ type cluster struct {
 	group     *rig.Group
 	agents    []*agent
 	software  software
-	began     usage         // before the first start
-	exitedCPU time.Duration // of the agents that were restarted
-	unplugged *host         // close reconnects it for the next run
+	began     usage            // before the first start
+	exited    []syscall.Rusage // of the agents that were restarted
+	unplugged *host            // close reconnects it for the next run
 }
 
 type agent struct {
@@ -165,12 +166,16 @@ type usage struct {
 
 	at        time.Time
 	cpu       time.Duration
+	switches  float64 // context switches
 	megabytes float64 // of anonymous memory
 }
 
 // usage fails if an agent has exited.
 func (c *cluster) usage() (u usage, err error) {
-	u.cpu = c.exitedCPU / time.Duration(len(c.agents))
+	for _, used := range c.exited {
+		u.cpu += time.Duration(used.Utime.Nano()+used.Stime.Nano()) / time.Duration(len(c.agents))
+		u.switches += float64(used.Nvcsw+used.Nivcsw) / float64(len(c.agents))
+	}
 	for _, a := range c.agents {
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.pid))
 		if err != nil {
@@ -187,10 +192,36 @@ func (c *cluster) usage() (u usage, err error) {
 		if err := unix.ClockGettime(clock, &cpu); err != nil {
 			return u, fmt.Errorf("read the CPU time of %s: %w", a.name, err)
 		}
+		switches, err := contextSwitches(a.pid)
+		if err != nil {
+			return u, fmt.Errorf("read the context switches of %s: %w", a.name, err)
+		}
+		u.switches += switches / float64(len(c.agents))
 		u.cpu += time.Duration(cpu.Nano()) / time.Duration(len(c.agents))
 		u.megabytes += kilobytes / 1024 / float64(len(c.agents))
 	}
 	u.traffic, err = c.sent()
 	u.at = time.Now()
 	return u, err
+}
+
+// contextSwitches adds up those of a process's threads. The status of the process has only its first thread's.
+func contextSwitches(pid int) (total float64, err error) {
+	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+	if err != nil {
+		return 0, err
+	}
+	for _, thread := range threads {
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/status", pid, thread.Name()))
+		if err != nil {
+			continue // the thread has just exited
+		}
+		var voluntary, forced float64
+		_, counts, _ := strings.Cut(string(status), "\nvoluntary_ctxt_switches:")
+		if _, err := fmt.Sscanf(counts, "%f\nnonvoluntary_ctxt_switches: %f", &voluntary, &forced); err != nil {
+			return 0, err
+		}
+		total += voluntary + forced
+	}
+	return total, nil
 }

@@ -30,11 +30,11 @@ func restartInTurn(ctx context.Context, c *cluster) error {
 			return err
 		}
 		seed, next := c.agents[0], c.agents[1]
-		cpu, err := c.group.Interrupt(next.name) // Serf leaves only on this signal
+		used, err := c.group.Interrupt(next.name) // Serf leaves only on this signal
 		if err != nil {
 			return err
 		}
-		c.exitedCPU += cpu
+		c.exited = append(c.exited, used)
 		c.kill(func(a *agent) bool { return a == next })
 		if err := c.awaitMembers(ctx, len(c.agents)); err != nil {
 			return err

@@ -161,6 +161,7 @@ type row struct {
 	wrong                int           // verdicts about members that should have stayed listed
 	packets, peak, final float64
 	bytes, cpuMillis     float64
+	switches             float64 // context switches
 	// fullBytes is the rate over the phase's full length, so that runs which end at different times can be compared.
 	// The time after an early end counts at the final rate.
 	fullBytes float64
@@ -170,7 +171,7 @@ type row struct {
 
 func printHeader() {
 	fmt.Printf("%d agents. Rates are per agent and second, and include headers, TCP and ARP. kB is an agent's total.\n\n", *nodes)
-	fmt.Println("run          phase   watched  views right  wrong verdicts  packets  busiest s  last 5 s    bytes      kB  CPU ms     MB")
+	fmt.Println("run          phase   watched  views right  wrong verdicts  packets  busiest s  last 5 s    bytes      kB  CPU ms     MB  context switches")
 }
 
 func timeText(d time.Duration) string {
@@ -182,8 +183,8 @@ func timeText(d time.Duration) string {
 
 func (r *row) print(label string) {
 	seconds, right := r.watched.Seconds(), timeText(r.rightAfter)
-	fmt.Printf("%-12s %-7s %5.0f s %12s %15d %8.1f %10.1f %9.1f %8.0f %7.1f %7.1f %6.1f\n", label, r.phase, seconds, right,
-		r.wrong, r.packets, r.peak, r.final, r.bytes, r.kilobytes, r.cpuMillis, r.megabytes)
+	fmt.Printf("%-12s %-7s %5.0f s %12s %15d %8.1f %10.1f %9.1f %8.0f %7.1f %7.1f %6.1f %17.0f\n", label, r.phase, seconds,
+		right, r.wrong, r.packets, r.peak, r.final, r.bytes, r.kilobytes, r.cpuMillis, r.megabytes, r.switches)
 }
 
 // runFleet takes a new cluster through the phases, and prints their rows.
@@ -288,6 +289,7 @@ func (p *phase) watch(ctx context.Context, c *cluster, began time.Time, before u
 	}
 	r.kilobytes = (last.bytes - first.bytes) / 1000
 	r.cpuMillis, r.megabytes = 1000*(last.cpu-first.cpu).Seconds()/last.at.Sub(first.at).Seconds(), last.megabytes
+	r.switches = (last.switches - first.switches) / last.at.Sub(first.at).Seconds()
 	return r, err
 }
 

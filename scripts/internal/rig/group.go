@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 )
 
 // Group is a set of named processes with a temporary directory. It is not safe for concurrent use.
@@ -95,17 +94,17 @@ func (g *Group) Stop(name string) error {
 	return errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait())
 }
 
-// Interrupt sends SIGINT to a process, waits for its exit, and returns the CPU time that it has used.
-func (g *Group) Interrupt(name string) (time.Duration, error) {
+// Interrupt sends SIGINT to a process, waits for its exit, and returns the resources that it has used.
+func (g *Group) Interrupt(name string) (used syscall.Rusage, err error) {
 	cmd := g.running[name]
 	if cmd == nil {
-		return 0, fmt.Errorf("%s is not running", name)
+		return used, fmt.Errorf("%s is not running", name)
 	}
 	delete(g.running, name)
 	if err := errors.Join(cmd.Process.Signal(syscall.SIGINT), cmd.Wait()); err != nil {
-		return 0, fmt.Errorf("stop %s: %w", name, err)
+		return used, fmt.Errorf("stop %s: %w", name, err)
 	}
-	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
+	return *cmd.ProcessState.SysUsage().(*syscall.Rusage), nil
 }
 
 // Wait returns how a process exits.
