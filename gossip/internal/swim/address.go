@@ -226,7 +226,7 @@ func (d *Detector) watchAddress() {
 			incarnation = now
 			d.doubtNAT()
 		}
-		recent := time.Since(looked) < reachedAddressEvery && time.Since(d.started) > bootTime
+		recent := time.Since(looked) < reachedAddressEvery && !d.expectsBetterAddress()
 		if due = due || d.own.problem.Load() != nil; !due && recent && d.contact.Reached(addressEvery) {
 			continue
 		}
@@ -240,6 +240,15 @@ func (d *Detector) watchAddress() {
 			d.TestAddress()
 		}
 	}
+}
+
+// expectsBetterAddress is true during bootTime, unless the node is bound to one address and so cannot move.
+func (d *Detector) expectsBetterAddress() bool {
+	if time.Since(d.started) > bootTime {
+		return false
+	}
+	bind, err := netip.ParseAddr(d.cfg.BindAddr)
+	return err != nil || bind.IsUnspecified()
 }
 
 // noteAddressProblem stores the problem, and logs when it changes.

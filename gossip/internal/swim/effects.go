@@ -36,7 +36,7 @@ func (d *Detector) apply(effect membership.Effect) {
 		if m.State != membership.Suspect {
 			d.endInquiry(m.Name)
 		}
-		d.ring.Load().ViewChanged()
+		d.ring.Load().MemberChanged(m.Name)
 		d.doubt(m)
 		if d.cfg.Verdicts != nil {
 			d.tap.Suspects.Note(m)

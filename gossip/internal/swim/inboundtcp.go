@@ -37,6 +37,9 @@ func (d *Detector) connectedAt(addr netip.AddrPort, helpers []netip.AddrPort) wi
 	}
 	accepted := func() uint64 { return d.cfg.Sockets.Stats().Peers[transport.PeerMember].StreamsIn }
 	before := accepted()
+	if len(helpers) > 1 && d.connectsSoon(helpers[0], addr) { // nearly every test passes, and one connection shows that
+		return wire.CallbackAnswered
+	}
 	for range pingRounds {
 		connected, failed := d.prober.AskToConnect(d.ctx, helpers, addr)
 		switch {
@@ -54,6 +57,14 @@ func (d *Detector) connectedAt(addr netip.AddrPort, helpers []netip.AddrPort) wi
 		wait.For(d.ctx, d.cfg.ProbeTimeout)
 	}
 	return wire.CallbackFailed
+}
+
+// connectsSoon reports whether the helper reaches this node by TCP within a probe interval.
+func (d *Detector) connectsSoon(helper, addr netip.AddrPort) bool {
+	ctx, cancel := context.WithTimeout(d.ctx, d.cfg.ProbeInterval)
+	defer cancel()
+	connected, _ := d.prober.AskToConnect(ctx, []netip.AddrPort{helper}, addr)
+	return connected
 }
 
 // noTCP is the problem of a node that is reached at this address by UDP only.

@@ -37,8 +37,12 @@ func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) b
 	defer func() { stop() }()
 	for {
 		next, ok, calm := watched, false, r.health.Level() < health.Busy
+		r.distance.Store(0) // before the view is read, so that no later change is missed
 		if calm {
 			next, ok = Successor(r.name, r.node.View().All())
+		}
+		if ok {
+			r.distance.Store(r.distanceTo(next.Name))
 		}
 		restarted := next.Incarnation != watched.Incarnation && r.backingOff.Load()
 		var retry <-chan time.Time
@@ -69,12 +73,20 @@ func (r *Ring) Watch(ctx context.Context, w Watcher, accepts func(name string) b
 	}
 }
 
-// ViewChanged makes Watch look for a new successor. It does not block.
-func (r *Ring) ViewChanged() {
-	if r != nil {
+// MemberChanged makes Watch look for a new successor, unless the member lies beyond a connected one. Most members do,
+// and each search costs a copy of the view and a timer. It does not block.
+func (r *Ring) MemberChanged(name string) {
+	if r == nil {
+		return
+	}
+	successor := r.distance.Load()
+	beyond := successor != 0 && r.distanceTo(name) > successor
+	if !beyond || r.backingOff.Load() {
 		wait.Signal(r.changed)
 	}
 }
+
+func (r *Ring) distanceTo(name string) uint64 { return place(name) - place(r.name) }
 
 // hold connects to the member again whenever the connection ends, with a backoff if connections do not last.
 func (r *Ring) hold(ctx context.Context, w Watcher, m membership.Member) {

@@ -285,7 +285,7 @@ func TestConsulBlockingQueryCost(t *testing.T) {
 			return nil
 		}
 	}
-	<-time.After(11 * time.Second) // the agent releases the memory of its startup after 10 s
+	// The measurements end before the agent releases the memory of its startup, which it does after a minute.
 	cpuBefore, memoryBefore := idleCPU(), h.resident()
 
 	readers := make([]*bufio.Reader, queries)
