@@ -215,8 +215,9 @@ func (a *agent) release() {
 	}
 }
 
-// startup is how long an agent takes to start and join, generously.
-const startup = 10 * time.Second
+// startup is how long an agent takes to start and join, generously. While a large cluster is still forming, trim would
+// take CPU time from the joins, and release pages that they need again at once.
+const startup = time.Minute
 
 // serve runs until it is told to end.
 func (a *agent) serve(ctx context.Context) error {
