@@ -51,10 +51,10 @@ type Config struct {
 	// Port is network.port: 0 to 65535. UDP and TCP port for gossip; 0 picks a free port. Both protocols must be open
 	// between all members. A free port is useful in tests.
 	Port int
-	// Advertise is network.advertise. IP address advertised to other members, if it differs from the bind address. Set it
-	// behind NAT or in a container. If empty, the node advertises the bind address. Bound to a wildcard, it advertises the
-	// address of its last run, or the one on the route to its seeds, or a private address of the host. It follows changes
-	// of the host's address: it leaves and rejoins at the new one.
+	// Advertise is network.advertise. IP address or host name to advertise, if it differs from the bind address. Set it
+	// behind NAT or in a container. A name is resolved once, at the start. If empty, the node advertises the bind address.
+	// Bound to a wildcard, it advertises the address of its last run, or the one on the route to its seeds, or a private
+	// address of the host. It follows changes of the host's address: it leaves and rejoins at the new one.
 	Advertise string
 	// AdvertisePort is network.advertise_port: 0 to 65535. Port advertised to other members; 0 means the bound port. Use
 	// it with network.advertise.
@@ -267,7 +267,7 @@ type Config struct {
 
 	// Logger receives the logs of this node and of memberlist. The zero value is silent.
 	Logger zerolog.Logger
-	// Resolver resolves the names of seeds. The default is net.DefaultResolver.
+	// Resolver resolves the names of seeds and in Advertise. The default is net.DefaultResolver.
 	Resolver Resolver
 	// AwaitResume makes other members' messages wait until Node.Resume is called. Set it if the program saves
 	// checkpoints. Otherwise a member that arrives between Start and Resume counts the node without a readmission.

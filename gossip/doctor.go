@@ -26,10 +26,14 @@ const (
 
 // Diagnose checks whether a node with this configuration can take part in the cluster that the seeds belong to. It
 // does not join. The node may be running in another process; members are then addresses from its view, which are
-// tested along with the seeds. Every check has at least one finding. An error means that none could begin.
+// tested along with the seeds. Every check has at least one finding, unless the advertised name does not resolve.
+// An error means that none could begin.
 func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.AddrPort) ([]Finding, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("invalid configuration:\n%w", err)
+	}
+	if err := cfg.resolveAdvertise(ctx); err != nil {
+		return []Finding{{Check: "advertise", Result: FindingProblem, Message: err.Error(), Fix: advertiseAdvice}}, ctx.Err()
 	}
 	// A transport on a free port chooses the addresses exactly as the node's would.
 	t, err := transport.New(transport.Config{Bind: cfg.Bind, DualStack: cfg.dualStack()})

@@ -81,6 +81,9 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("invalid configuration:\n%w", err)
 	}
+	if err := cfg.resolveAdvertise(ctx); err != nil {
+		return nil, fmt.Errorf("%w; %s", err, advertiseAdvice)
+	}
 	cfg.forgivePauses()
 	cfg.Tags = maps.Clone(cfg.Tags)
 	n := &Node{

@@ -156,8 +156,9 @@ var table = []setting.Of[Config]{
 	{Key: "network.advertise", Kind: "string",
 		Field: func(c *Config) any { return address{&c.Advertise, "network.advertise_port"} },
 		Fits:  func(c *Config) error { return checkAdvertise(c.Advertise) },
-		Text: `IP address advertised to other members, if it differs from the bind address. Set it behind NAT or in a
-			container. If empty, the node advertises the bind address. Bound to a wildcard, it advertises the address
+		Text: `IP address or host name to advertise, if it differs from the bind address. Set it behind NAT or in a
+			container. A name is resolved once, at the start.
+			If empty, the node advertises the bind address. Bound to a wildcard, it advertises the address
 			of its last run, or the one on the route to its seeds, or a private address of the host. It follows
 			changes of the host's address: it leaves and rejoins at the new one.`},
 	{Key: "network.advertise_port", Kind: "int", Bounds: "0 to 65535", Default: "0",

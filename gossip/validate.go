@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
 	"os"
 	"slices"
 	"strings"
@@ -121,20 +120,6 @@ func checkCluster(name string) error {
 	}
 	if strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return fmt.Errorf("%q contains a control character", name)
-	}
-	return nil
-}
-
-func checkAdvertise(addr string) error {
-	if addr == "" {
-		return nil
-	}
-	ip, err := netip.ParseAddr(addr)
-	switch {
-	case err != nil:
-		return fmt.Errorf("%q is not an IP address", addr)
-	case ip.IsUnspecified():
-		return fmt.Errorf("%s is not an address that other nodes can reach", addr)
 	}
 	return nil
 }

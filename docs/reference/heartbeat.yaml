@@ -100,11 +100,12 @@ network:
   # Allowed: 0 to 65535.
   #port: 7946
 
-  # IP address advertised to other members, if it differs from the bind address.
-  # Set it behind NAT or in a container. If empty, the node advertises the bind
-  # address. Bound to a wildcard, it advertises the address of its last run, or
-  # the one on the route to its seeds, or a private address of the host. It
-  # follows changes of the host's address: it leaves and rejoins at the new one.
+  # IP address or host name to advertise, if it differs from the bind address.
+  # Set it behind NAT or in a container. A name is resolved once, at the start.
+  # If empty, the node advertises the bind address. Bound to a wildcard, it
+  # advertises the address of its last run, or the one on the route to its
+  # seeds, or a private address of the host. It follows changes of the host's
+  # address: it leaves and rejoins at the new one.
   #advertise: ""
 
   # Port advertised to other members; 0 means the bound port. Use it with

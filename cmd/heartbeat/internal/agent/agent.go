@@ -181,6 +181,10 @@ func (a *agent) start(ctx context.Context) error {
 		listeners.close()
 		return explainStart(s, err)
 	}
+	if err := checkAdvertisedName(ctx, cfg.Advertise, a.node.View().Self().Addr.Addr(), s.Seeds); err != nil {
+		listeners.close()
+		return s.Blame("network.advertise", err)
+	}
 	a.recall(cfg)
 	if listeners.any() {
 		if a.api, err = newAPI(a, listeners, secrets); err != nil {

@@ -68,7 +68,7 @@ var shorthands = []shorthand{
 	{"name", "NAME", "node.name", []string{"n"}},
 	{"bind", "ADDRESS", "network.bind", nil},
 	{"port", "PORT", "network.port", nil},
-	{"advertise", "IP", "network.advertise", nil},
+	{"advertise", "HOST", "network.advertise", nil},
 	{"profile", "PROFILE", "profile", nil},
 	{"keyring", "FILE", "encryption.keyring", nil},
 	{"api", "ADDRESS", "api.address", nil},
