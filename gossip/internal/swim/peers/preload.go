@@ -12,10 +12,13 @@ import (
 	"heartbeat/gossip/wire"
 )
 
+// aliveHandle is shared, because a handle builds its tables at its first use, and each join is encoded once.
+var aliveHandle codec.MsgpackHandle
+
 // EncodeAlive returns the message by which memberlist announces the node at that incarnation.
 func EncodeAlive(n *memberlist.Node, incarnation uint32) ([]byte, error) {
 	var body []byte
-	err := codec.NewEncoderBytes(&body, &codec.MsgpackHandle{}).Encode(struct {
+	err := codec.NewEncoderBytes(&body, &aliveHandle).Encode(struct {
 		Incarnation     uint32
 		Node            string
 		Port            uint16

@@ -110,6 +110,7 @@ type Tap struct {
 	node   Node
 	cfg    Config
 	peeker *wire.Peeker
+	queued *wire.Peeker // reads memberlist's queue, whose messages have no label or encryption yet
 	// Bound once: a function value made for each packet would be an allocation for each packet.
 	seenIn       func(wire.Seen)
 	seenUnheeded func(wire.Seen)               // seenIn for a packet whose alive messages memberlist rejects
@@ -150,6 +151,7 @@ func New(node Node, cfg Config) *Tap {
 		options = append(options, wire.AcceptPlain())
 	}
 	t := &Tap{node: node, cfg: cfg, peeker: wire.NewPeeker(cfg.Cluster, cfg.Keys, options...), stop: make(chan struct{})}
+	t.queued = wire.NewPeeker("", nil)
 	t.released = make(chan struct{})
 	if !cfg.HoldInbound {
 		t.ReleaseInbound()

@@ -74,8 +74,7 @@ func accuses(s wire.Seen) bool {
 // message. The tap reads those, because nothing else reveals the incarnations in a seed's list.
 func (t *Tap) IsNews(message []byte) bool {
 	news := true
-	packet, _ := wire.Wrap(message, t.cfg.Cluster, t.engineKey()) // a message that cannot be read stays
-	_ = t.peeker.Peek(packet, func(s wire.Seen) {
+	_ = t.queued.Peek(message, func(s wire.Seen) { // a message that cannot be read stays
 		if s.Kind == wire.Alive && s.Node != t.cfg.Name {
 			news = false
 			t.see(s, membership.SourceOutbound)
