@@ -155,10 +155,10 @@ func (d *Detector) inboundProblem(helpers []netip.AddrPort, last error) error {
 	return problem
 }
 
-// arrivals counts the inbound streams, and the packets from members.
+// arrivals counts the inbound streams of this cluster, and the packets from members. A mere connection does not count:
+// a firewall may shut out the members and still admit a monitor's port check.
 func arrivals(d *Detector) uint64 {
-	stats := d.cfg.Sockets.Stats()
-	return stats.StreamsIn + stats.Peers[transport.PeerMember].PacketsIn
+	return d.tap.Streams.Load() + d.cfg.Sockets.Stats().Peers[transport.PeerMember].PacketsIn
 }
 
 // portClosed reports whether a firewall drops all inbound gossip, including the helpers' responses. That takes three

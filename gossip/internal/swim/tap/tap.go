@@ -105,6 +105,9 @@ type Tap struct {
 	Sent     wire.Traffic
 	Hush     peers.Hush // withholds the user state from other programs
 
+	// Streams counts the inbound streams that had a header of this cluster, which a port check lacks.
+	Streams atomic.Uint64
+
 	RollReplacesGossip atomic.Bool // see membership.Pressure
 
 	node   Node

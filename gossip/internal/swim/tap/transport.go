@@ -58,7 +58,10 @@ func (t *Tap) Wrap(inner memberlist.Transport) memberlist.NodeAwareTransport {
 	w.aware, _ = inner.(memberlist.NodeAwareTransport)
 	t.inner, t.carrier = inner, w
 	if l, ok := inner.(listening); ok && !t.cfg.CarryInAcks {
-		l.SetAccepted(t.Hush.Accepted)
+		l.SetAccepted(func(conn net.Conn) net.Conn {
+			t.Streams.Add(1)
+			return t.Hush.Accepted(conn)
+		})
 	}
 	if r, ok := inner.(refusing); ok && t.cfg.Verdicts {
 		r.SetRefused(t.hearRefusal)

@@ -451,6 +451,13 @@ func TestNodeWithAClosedPortIsNotReady(t *testing.T) {
 	eventually(t, n3.says(0, "health --ready"))
 	eventually(t, agents[0].sees(3, 0, 0))
 
+	// A monitor's port check still gets through.
+	monitor := exec.CommandContext(t.Context(), h.wrap(testtier.NeedProgram(t, "bash")), "-c",
+		"while sleep .2; do : <>/dev/tcp/10.9.0.3/7946; done")
+	if err := monitor.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = monitor.Wait() })
 	drop("th")
 	eventually(t, closed)
 	h.do("nft", "flush ruleset")
