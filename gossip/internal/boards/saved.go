@@ -10,8 +10,9 @@ import (
 	"heartbeat/membership"
 )
 
-// A node saves its own board, and those of departed members whose instances still serve. Only the other agents know
-// those instances, so they would vanish if all of these restarted.
+// A node saves its own board, and those of departed members whose instances still serve or were withdrawn. Only the
+// other agents know of that. If all of them restarted, an instance would vanish, or a node that missed its drain would
+// bring it back.
 
 // maxDepartedBytes bounds those boards, because the file is written whole at each change.
 const maxDepartedBytes = 256 << 10
@@ -75,7 +76,7 @@ func (k *Replicator) adoptRecalled(view *membership.View, now time.Time) (change
 }
 
 // Save returns the state for Recall, or nil if what was saved before still holds. It includes the boards of departed
-// members that have references.
+// members that have an entry in references.
 func (k *Replicator) Save(references map[string][]uint64) []byte {
 	view := k.node.View()
 	k.mu.Lock()
@@ -100,16 +101,16 @@ func (k *Replicator) departedLocked(view *membership.View, tested map[string][]u
 	}
 	maps.DeleteFunc(k.recalled.references, func(name string, _ []uint64) bool {
 		m, _ := view.Member(name)
-		return tested[name] != nil || m.State == membership.Alive
+		return len(tested[name]) > 0 || m.State == membership.Alive
 	})
 	references := map[string][]uint64{}
-	maps.Copy(references, k.recalled.references)
 	maps.Copy(references, tested)
+	maps.Copy(references, k.recalled.references)
 	for _, name := range slices.Sorted(maps.Keys(k.recalled.departed)) {
 		all = append(all, k.recalled.departed[name])
 	}
 	room := maxDepartedBytes
-	for _, name := range slices.Sorted(maps.Keys(references)) {
+	for _, name := range servingFirst(references) {
 		m, _ := view.Member(name)
 		gone := m.State == membership.Failed || m.State == membership.Left
 		if _, waits := k.recalled.departed[name]; waits || !gone || m.Local {
@@ -126,4 +127,17 @@ func (k *Replicator) departedLocked(view *membership.View, tested map[string][]u
 		all = append(all, d)
 	}
 	return all
+}
+
+// servingFirst orders the owners so that many drained and retired hosts leave room for the instances that still serve.
+func servingFirst(references map[string][]uint64) []string {
+	var serving, withdrawn []string
+	for _, name := range slices.Sorted(maps.Keys(references)) {
+		if len(references[name]) > 0 {
+			serving = append(serving, name)
+		} else {
+			withdrawn = append(withdrawn, name)
+		}
+	}
+	return append(serving, withdrawn...)
 }

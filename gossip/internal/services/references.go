@@ -42,8 +42,21 @@ func isReference(message []byte) bool {
 
 func referenceTo(i *service.Instance) uint64 { return board.HashName(i.Member.Name + "\x00" + i.Key()) }
 
-// References returns this node's references, by member.
-func (k *Catalog) References() map[string][]uint64 { return referencesIn(k.Now().List) }
+// References returns this node's references, by member. An absent member that has withdrawn an instance, as by a drain,
+// has an entry even without any. Its state must be saved too, or an older one could take its place after a restart.
+func (k *Catalog) References() map[string][]uint64 {
+	list := k.Now().List
+	all := referencesIn(list)
+	for _, name := range list.Names {
+		for _, i := range list.Of(name) {
+			withdrawn := i.Member.State != membership.Alive && !i.Wanted()
+			if withdrawn && all[i.Member.Name] == nil {
+				all[i.Member.Name] = []uint64{}
+			}
+		}
+	}
+	return all
+}
 
 func referencesIn(list *service.List) map[string][]uint64 {
 	all := map[string][]uint64{}

@@ -1,0 +1,41 @@
+package gossip_test
+
+import (
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/simulator/gossiptest"
+)
+
+// n4 misses the drain of n3, whose agent stops. The only nodes that know of the drain restart together.
+func TestDrainOutlivesItsWitnesses(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 4, time.Minute)
+		post := func(state gossip.ServiceState) {
+			// The tag shows which post a node has, because the instance of a stopped agent is listed as lost.
+			web := gossip.Service{Name: "web", Port: 80, State: state, Tags: map[string]string{"posted": state.String()}}
+			if err := r.all[2].PostService(web); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(3 * time.Second)
+		}
+		post(gossip.ServicePassing)
+		r.cut(3)
+		post(gossip.ServiceDraining)
+		r.stop(2)
+		for range 2 { // the restored drain is saved again
+			time.Sleep(90 * time.Second)
+			r.stop(0, 1)
+			r.run(0, 1)
+		}
+		time.Sleep(5 * time.Second)
+		net.Heal()
+		time.Sleep(time.Minute)
+		for _, i := range []int{0, 1, 3} {
+			if web := r.all[i].Services().Of("web"); len(web) != 1 || web[0].Serving || web[0].Tags["posted"] != "draining" {
+				t.Errorf("n%d lists %+v, want the drained instance", i+1, web)
+			}
+		}
+	})
+}
