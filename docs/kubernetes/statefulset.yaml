@@ -6,7 +6,7 @@ metadata:
 data:
   agent.yaml: |
     cluster:
-      name: heartbeat
+      name: heartbeat # HEARTBEAT_CLUSTER_NAME overrides it: read its comment before you update an installation
       seeds: [heartbeat] # the headless Service
     encryption:
       keyring: /etc/heartbeat/keys/keyring.json
@@ -96,6 +96,10 @@ spec:
           image: heartbeat:local
           args: [agent, --config, /etc/heartbeat/config/agent.yaml]
           env:
+            # Keeps copies in other namespaces apart. An EXISTING installation must keep its name, or the rollout splits
+            # it: replace valueFrom with "value: heartbeat", or with the cluster name that "heartbeat info" shows.
+            - name: HEARTBEAT_CLUSTER_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: HEARTBEAT_NODE_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: HEARTBEAT_NETWORK_ADVERTISE

@@ -70,6 +70,12 @@ func TestManifestsPlaceTheirPods(t *testing.T) {
 	}
 }
 
+func TestStatefulSetIsNamedAfterItsNamespace(t *testing.T) {
+	manifest := strings.Join(strings.Fields(string(readManifest(t, "StatefulSet"))), " ")
+	wantIn(t, manifest, "- name: HEARTBEAT_CLUSTER_NAME valueFrom: {fieldRef: {fieldPath: metadata.namespace}}",
+		`replace valueFrom with "value: heartbeat"`)
+}
+
 // kubeObject has the fields of the manifests that kubelet acts on.
 type kubeObject struct {
 	Kind     string
@@ -228,7 +234,9 @@ func (k *kubelet) dockerRun(container containerSpec, name string, ip netip.Addr,
 	security := k.pod.Security
 	argv := []string{"docker", "run", "--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges", "--no-healthcheck",
 		fmt.Sprintf("--user=%d:%d", security.User, security.Group), fmt.Sprint("--group-add=", security.FSGroup)}
-	fields := map[string]string{"metadata.name": name, "spec.nodeName": name, "status.podIP": ip.String()}
+	fields := map[string]string{
+		"metadata.name": name, "metadata.namespace": "shop", "spec.nodeName": name, "status.podIP": ip.String(),
+	}
 	for _, env := range container.Env {
 		argv = append(argv, "--env="+env.Name+"="+fields[env.From.Field.Path])
 	}
