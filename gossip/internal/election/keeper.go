@@ -81,6 +81,9 @@ func New(node Node, cfg Config) *Manager {
 func (k *Manager) Open(disk Disk) error {
 	k.mu.Lock()
 	k.bench.disk = disk
+	if f, isFile := disk.(*file); isFile {
+		k.bench.displaced.open(k.node, f)
+	}
 	if !disk.Written() {
 		k.mu.Unlock()
 		return nil

@@ -29,6 +29,10 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Command: "heartbeat leads", Causes: []string{"voter_failed", "voter_state_lost"}},
 	"voter_state_lost": {Severity: component.Warning, Subject: "voter",
 		Message: "voter $voter lost its Raft state and cannot vote until it is added again", Command: "heartbeat leads"},
+	"voter_displaced": {Severity: component.Warning, PerNode: true,
+		Message: "another group of voters has taken over, so eligible sets and job records were set aside on $nodes; " +
+			"restore them as in the runbook's \"Separate two clusters\" or, only if nothing needs them, remove $files",
+		Command: "heartbeat leads"},
 	"lead_no_leader": {Severity: component.Critical, Subject: "lead",
 		Message: "lead $lead has no leader: $reason", Command: "heartbeat leads"},
 	"lead_no_eligible_host": {Severity: component.Critical, Subject: "lead",
@@ -106,6 +110,9 @@ func (k *Manager) problems() (problems []component.Problem) {
 		problems = append(problems, problem("voter_state_lost", "voter", k.cfg.Name, "command", command))
 	case k.voters.Current == nil && (len(k.wants) > 0 || wanted):
 		problems = append(problems, problem("no_voters"))
+	}
+	if files := b.displaced.String(); files != "" {
+		problems = append(problems, problem("voter_displaced", "files", files))
 	}
 	for _, w := range k.wants {
 		if w.silent(now - silentCandidate) {
@@ -297,7 +304,8 @@ func Vacancy(a lead.Answer) string {
 		return fmt.Sprintf("no eligible host (%s) is a candidate; start one, or %s, which can lose acknowledged writes",
 			strings.Join(set, ", "), override)
 	case a.Cause == lead.NoCandidate:
-		return fmt.Sprintf("%s led last, and there is no candidate; start one, or run `heartbeat lead forget %s`", a.Row.Node, a.Lead)
+		return fmt.Sprintf("%s led last, and there is no candidate; start one or, if the lead is no longer used, "+
+			"delete its record with `heartbeat lead forget %s`", a.Row.Node, a.Lead)
 	}
 	return ""
 }

@@ -25,6 +25,8 @@ type bench struct {
 	foreign string       // the owner of a voter that is on disk and not used; see checkOwner
 	posted  *lead.Voters // the configuration in the node's gossiped state
 
+	displaced displacedFiles
+
 	saver   saver
 	leaving bool // the voter was removed, and rests once its state is saved
 }
@@ -131,14 +133,20 @@ func (b *bench) close() {
 	b.voter, b.leaving = nil, false
 }
 
-// forget stops the voter and deletes its state.
-func (b *bench) forget() {
+// retire stops the voter for good.
+func (b *bench) retire() {
 	b.close()
 	b.rests, b.trouble, b.lost, b.foreign = false, nil, false, ""
-	if err := b.disk.Remove(); err != nil {
-		b.keeper.cfg.Logger.Error().Err(err).Msg("cannot remove the former voter's Raft state; remove the file by hand")
-	}
 	b.unpost()
+}
+
+// forget stops the voter and deletes its state.
+func (b *bench) forget() {
+	b.retire()
+	if err := b.disk.Remove(); err != nil {
+		b.keeper.cfg.Logger.Error().Err(err).
+			Msg("cannot remove the former voter's Raft state; it is no longer needed, so remove the file by hand")
+	}
 }
 
 func (b *bench) unpost() {
@@ -257,7 +265,8 @@ func (b *bench) post(s lead.Standing) {
 	}
 }
 
-// compare stops the voter if the current configuration excludes it. Its state is kept unless the group has changed.
+// compare stops the voter if the current configuration excludes it. Its state is deleted only if an operator has
+// bootstrapped another group in place of this one.
 func (b *bench) compare() {
 	if b.voter == nil {
 		return
@@ -265,6 +274,10 @@ func (b *bench) compare() {
 	outdated, forGood := b.voter.Outdated(&b.keeper.voters)
 	b.leaving = outdated && !forGood && b.saver.done != nil
 	if !outdated || b.leaving {
+		return
+	}
+	if forGood && b.keeper.voters.Current.Origin.Replaces != b.voter.Standing().Group {
+		b.displace()
 		return
 	}
 	b.keeper.cfg.Logger.Info().Msg("this node is no longer a voter: the voters were reconfigured")
@@ -316,8 +329,12 @@ func (b *bench) read(now time.Duration, from string, l *lead.Letter) {
 		b.summon(now) // also opens a resting voter, whose state may be the one to discard
 	}
 	if l.Forget != 0 && b.voter != nil && b.voter.Standing().Group == l.Forget {
-		b.keeper.cfg.Logger.Warn().Str("by", from).Msg("discarding this node's Raft state: the voters are being bootstrapped again")
-		b.forget()
+		if l.Known != nil { // the node is being added to that group
+			b.displace()
+		} else {
+			b.keeper.cfg.Logger.Warn().Str("by", from).Msg("discarding this node's Raft state: the voters are being bootstrapped again")
+			b.forget()
+		}
 		b.summon(now)
 	}
 	b.guard(now, func() error {

@@ -183,6 +183,9 @@ func (l *Lease) Told(now time.Duration, a Answer) {
 		}
 		return
 	}
+	if a.Row.Term < l.term { // of a restored group, which granted this attempt before another did: tokens must not fall
+		return
+	}
 	from := time.Duration(a.Row.Stamp)
 	if l.term = a.Row.Term; a.Row.Stamp < l.stamp {
 		return

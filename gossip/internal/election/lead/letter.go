@@ -25,7 +25,7 @@ type Letter struct {
 	Ask      uint64    // a request ID; asks for a Standing
 	List     bool      // asks for all leads as well
 	Summon   bool      // asks the node to prepare to be a voter
-	Forget   uint64    // asks it to discard its state of that group, which is permanently lost
+	Forget   uint64    // asks it to discard its state of that group, or with Known to set it aside
 	Found    *Founding // asks it to bootstrap a group with the other members
 	Want     []Member  // asks the Raft leader to reconfigure the voters to these
 	Reply    uint64    // the request ID that Standing answers; without one, the response waits for a save

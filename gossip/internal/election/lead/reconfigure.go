@@ -441,7 +441,7 @@ func (a *Arrangement) change(now time.Duration) (out []Out) {
 		case answered && s.ID == 0:
 			return out
 		case answered && s.Group != 0 && s.Group != group.Group:
-			out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: true, Forget: s.Group}})
+			out = append(out, Out{name, Letter{Ask: a.question + a.round, Summon: true, Forget: s.Group, Known: group.Voters()}})
 			return out
 		case answered:
 			want = append(want, Member{Name: name, ID: s.ID})
@@ -488,7 +488,8 @@ func (a *Arrangement) withoutMajority() {
 		}
 	}
 	if len(silent) > 0 {
-		a.fail("without %s no majority of the current voters responds. Bring one back; if they are permanently lost, bootstrap again with: heartbeat lead voters %s --new %s",
+		a.fail("without %s no majority of the current voters responds. Bring one back; if they are permanently lost, "+
+			"bootstrap again, which deletes job records and eligible sets, with: heartbeat lead voters %s --new %s",
 			strings.Join(silent, " and "), strings.Join(a.wish.Names, " "), gone(silent))
 	}
 }

@@ -43,7 +43,7 @@ var ErrNotStore = errors.New("a later release wrote it; upgrade this agent, or r
 
 // ErrDamaged means that the voter's Raft state is lost.
 var ErrDamaged = errors.New("both copies of the Raft state are damaged; run heartbeat lead voters to add this voter again, " +
-	"with --new and --gone if no majority of the voters has its state")
+	"with --new and --gone if no majority of the voters has its state, which deletes job records and eligible sets")
 
 // OpenStore opens or creates the file, repairs a damaged or outdated copy, and returns what was saved last; nil when
 // nothing was. An error names the file.

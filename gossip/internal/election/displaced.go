@@ -1,0 +1,104 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"heartbeat/gossip/internal/base/atomicfile"
+	"heartbeat/gossip/internal/base/wait"
+)
+
+// When two clusters meet, one group of voters displaces the other. That may be an accident, and the displaced voters
+// have the only copies of their eligible sets and job records. So each renames its file, and reports it until an
+// operator restores or removes it. Unlike a backup, the file is safe to restore: its voter has not voted since.
+
+const (
+	displacedSuffix = ".group-"
+	// maxDisplaced bounds the files that messages from the network can make a node keep.
+	maxDisplaced = 8
+	// displacedCheck is how often a node with such files checks whether they still exist.
+	displacedCheck = time.Second
+)
+
+// setAside renames the closed file of a voter in that group.
+func (f *file) setAside(group uint64) error {
+	target := fmt.Sprint(f.path, displacedSuffix, group)
+	earlier, _ := f.displaced() // a directory that cannot be listed is no reason to lose the state
+	if len(earlier) >= maxDisplaced {
+		target = earlier[len(earlier)-1]
+	}
+	if err := os.Rename(f.path, target); err != nil {
+		return err
+	}
+	return atomicfile.SyncDir(filepath.Dir(f.path))
+}
+
+// displaced returns the paths of the files that were set aside.
+func (f *file) displaced() (paths []string, err error) {
+	dir := filepath.Dir(f.path)
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), filepath.Base(f.path)+displacedSuffix) {
+			paths = append(paths, filepath.Join(dir, entry.Name()))
+		}
+	}
+	return paths, err
+}
+
+// displacedFiles caches their paths, so that status does not wait for a disk that hangs.
+type displacedFiles struct {
+	paths atomic.Pointer[[]string]
+	watch *wait.Worker // nil unless the Disk is a file
+}
+
+func (d *displacedFiles) open(node Node, f *file) {
+	list := func() (found bool) {
+		paths, err := f.displaced()
+		if err == nil || errors.Is(err, fs.ErrNotExist) {
+			d.paths.Store(&paths)
+		}
+		return d.String() != ""
+	}
+	d.watch = wait.NewWorker(node.Go, func(context.Context) (time.Duration, bool) {
+		if list() {
+			return displacedCheck, false
+		}
+		return time.Hour, true
+	}, nil)
+	if list() {
+		d.watch.WakeUp()
+	}
+}
+
+func (d *displacedFiles) String() string {
+	if paths := d.paths.Load(); paths != nil {
+		return strings.Join(*paths, ", ")
+	}
+	return ""
+}
+
+// displace stops the voter in favor of another group, and keeps its state.
+func (b *bench) displace() {
+	f, isFile := b.disk.(*file)
+	if !isFile { // a simulation
+		b.forget()
+		return
+	}
+	log, group := b.keeper.cfg.Logger, b.voter.Standing().Group
+	b.retire()
+	if err := f.setAside(group); err != nil {
+		log.Error().Err(err).Msg("another group of voters has taken over, and this node cannot set its Raft state aside; " +
+			"repair the data directory, and restart the agent")
+	} else {
+		log.Warn().Str("file", f.path+displacedSuffix+"*").Msg("another group of voters has taken over, so this node's " +
+			"Raft state was set aside; if two clusters have merged by mistake, see \"Separate two clusters\" in the runbook")
+	}
+	b.displaced.watch.WakeUp()
+}
