@@ -23,8 +23,9 @@ import (
 var (
 	program = flag.String("heartbeat", "bin/heartbeat", "the `binary` to measure")
 	old     = flag.String("old", "", "a `binary` without the release queue, to compare releases with (default: one process per release of -heartbeat)")
+	against = flag.String("against", "", "the `binary` of an earlier release, whose opens and keepalives may be at most 10% faster")
 	count   = flag.Int("sessions", 100_000, "sessions in the comparison with Redis; growth is measured up to ten times as many")
-	rounds  = flag.Int("rounds", 3, "comparisons with Redis; the one with the median ratio is shown")
+	rounds  = flag.Int("rounds", 3, "rounds of each comparison; the one with the median ratio is shown")
 )
 
 const (
@@ -46,7 +47,7 @@ func main() {
 	var stop context.CancelFunc
 	interrupted, stop = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	for _, part := range []func() error{againstRedis, releases, growth} {
+	for _, part := range []func() error{againstRedis, againstRelease, releases, growth} {
 		if err := part(); err != nil {
 			log.Fatal(err)
 		}
@@ -81,48 +82,74 @@ type store interface {
 	stop()
 }
 
-// rates returns opens and keepalives per CPU second.
-func rates[S store](start func() (S, error), ids []string) (perSecond [2]float64, err error) {
+// operations are measured in this order. A reopen is an open of a session that is open.
+var operations = [...]string{"open", "keepalive", "reopen"}
+
+type perOperation [len(operations)]float64
+
+// rates returns the operations per CPU second.
+func rates[S store](start func() (S, error), ids []string) (perSecond perOperation, err error) {
 	s, err := start()
 	defer s.stop()
 	if err != nil {
 		return perSecond, err
 	}
-	opening, err := s.measure(func() error { return s.open(ids, ttl) })
-	if err != nil {
-		return perSecond, err
-	}
-	renewing, err := s.measure(func() (err error) {
+	open := func() error { return s.open(ids, ttl) }
+	renew := func() (err error) {
 		for i := 0; i < keepalives && err == nil; i++ {
 			err = s.keepAlive(ids)
 		}
 		return err
-	})
-	return [2]float64{float64(len(ids)) / opening.Seconds(), float64(keepalives*len(ids)) / renewing.Seconds()}, err
+	}
+	perSession := perOperation{1, keepalives, 1}
+	for i, operation := range []func() error{open, renew, open} {
+		cpu, err := s.measure(operation)
+		if err != nil {
+			return perSecond, err
+		}
+		perSecond[i] = perSession[i] * float64(len(ids)) / cpu.Seconds()
+	}
+	return perSecond, nil
 }
 
-func againstRedis() error {
-	var pairs [2][][]float64 // ratio, ours, Redis
+func againstRedis() error { return compare("redis", startRedis, perOperation{0.5, 2, 0}) }
+
+// againstRelease has no target for reopens, which releases up to 0.9.0 neither replicate nor save.
+func againstRelease() error {
+	if *against == "" {
+		return nil
+	}
+	fmt.Println()
+	return compare("earlier", func() (*agents, error) { return startAgents(*against) }, perOperation{0.9, 0.9, 0})
+}
+
+// compare prints our rates beside a peer's. A target is the least ratio, or 0 if there is none.
+func compare[S store](peerName string, startPeer func() (S, error), targets perOperation) error {
+	var pairs [len(operations)][][]float64 // ratio, ours, the peer's
 	for range *rounds {
 		ids := uuids(*count)
 		ours, err := rates(func() (*agents, error) { return startAgents(*program) }, ids)
 		if err != nil {
 			return err
 		}
-		peer, err := rates(startRedis, ids)
+		peer, err := rates(startPeer, ids)
 		if err != nil {
-			return fmt.Errorf("redis: %w", err)
+			return fmt.Errorf("%s: %w", peerName, err)
 		}
 		for i := range pairs {
 			pairs[i] = append(pairs[i], []float64{ours[i] / peer[i], ours[i], peer[i]})
 		}
 	}
-	fmt.Printf("Per CPU second of three servers, %d sessions\noperation   heartbeat      redis  ratio  (min-max)    target\n", *count)
-	for i, name := range []string{"open", "keepalive"} {
+	fmt.Printf("Per CPU second of three servers, %d sessions\n", *count)
+	fmt.Printf("operation   heartbeat  %9s  ratio  (min-max)    target\n", peerName)
+	for i, name := range operations {
 		slices.SortFunc(pairs[i], slices.Compare)
-		median, target := pairs[i][(*rounds-1)/2], []float64{0.5, 2}[i]
-		fmt.Printf("%-10s  %9.0f  %9.0f  %5.2f  (%.2f-%.2f)  %.1f %s\n",
-			name, median[1], median[2], median[0], pairs[i][0][0], pairs[i][*rounds-1][0], target, verdict(median[0] >= target))
+		median, target := pairs[i][(*rounds-1)/2], "-"
+		if targets[i] > 0 {
+			target = fmt.Sprintf("%.1f %s", targets[i], verdict(median[0] >= targets[i]))
+		}
+		fmt.Printf("%-10s  %9.0f  %9.0f  %5.2f  (%.2f-%.2f)  %s\n",
+			name, median[1], median[2], median[0], pairs[i][0][0], pairs[i][*rounds-1][0], target)
 	}
 	return nil
 }
