@@ -27,7 +27,7 @@ func ExampleNode_OpenSession() {
 		}
 	}
 	renewal, err := node.RenewSessions([]string{"user-1", "user-3"}, nil)
-	fmt.Println("open again:", append(renewal.Unknown, renewal.Reopen...), err)
+	fmt.Println("open again:", renewal.Unknown, err)
 	found, err := node.FindSession(ctx, "user-1")
 	fmt.Println("user-1 is at", found.Node, err)
 	if err := node.CloseSession("user-1"); err != nil {

@@ -22,7 +22,7 @@ func (n *Node) Leading() *frozenElection { return &frozenElection{n.election()} 
 // Sessions returns the internal API of client sessions.
 //
 // Deprecated: use [Node.OpenSession] and the other session methods of Node.
-func (n *Node) Sessions() *frozenSessions { return &frozenSessions{n.sessions(), n.sessions()} }
+func (n *Node) Sessions() *frozenSessions { return &frozenSessions{n.sessions()} }
 
 type frozenElection struct{ electionMethods }
 
@@ -43,17 +43,11 @@ type electionMethods interface {
 	Write(ctx context.Context, name string, token uint64, write lead.Write) (lead.Result, error)
 }
 
-type frozenSessions struct {
-	sessionMethods
-	manager *sessions.Manager
-}
-
-func (f frozenSessions) Beat(ids, active []string) (unknown []string) {
-	return f.manager.Beat(ids, active).All()
-}
+type frozenSessions struct{ sessionMethods }
 
 type sessionMethods interface {
 	All() []session.Own
+	Beat(ids, active []string) (unknown []string)
 	Changed()
 	Claim(ctx context.Context, most int, lease time.Duration) []session.Pending
 	Close(id string) bool

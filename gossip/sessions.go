@@ -37,7 +37,7 @@ type Session struct {
 	TTL  time.Duration // the session expires after this long without a keepalive
 	Idle time.Duration // it is reported idle after this long without activity; 0 means never
 
-	// Node and Epoch are set by the node. The epoch grows when the client reconnects, so it can fence a late release.
+	// Node and Epoch are set by the node. The epoch grows with each open, so it can fence a late release.
 	Node  string
 	Epoch uint64
 }
@@ -52,7 +52,8 @@ func toSession(owner string, s session.Session) Session {
 	return Session{ID: s.ID, Note: s.Note, TTL: s.TTL, Idle: s.Idle, Node: owner, Epoch: s.Epoch}
 }
 
-// OpenSession opens a session at this node, or updates an open one. It is replicated within about a second.
+// OpenSession opens a session at this node, or updates an open one. Each call returns a higher epoch, which the caller
+// must store. The session is replicated within about a second.
 func (n *Node) OpenSession(s Session) (Session, error) {
 	if err := n.detector.Begin(); err != nil {
 		return Session{}, err
@@ -94,8 +95,7 @@ func (n *Node) CloseSessions(ids []string) (unknown []string, err error) {
 // SessionRenewal lists the sessions to open again after a keepalive, if their clients are still connected.
 type SessionRenewal struct {
 	Unknown []string // are not open at this node
-	// Reopen were renewed, but their clients may have had a higher epoch at a member that is now silent. Opening them
-	// again gives them one that fences that member's release.
+	// Reopen is always empty. Up to 0.9.0, it had the sessions that were renewed but needed a new epoch.
 	Reopen []string
 }
 
@@ -105,13 +105,13 @@ func (n *Node) RenewSessions(ids, active []string) (SessionRenewal, error) {
 		return SessionRenewal{}, err
 	}
 	defer n.detector.End()
-	return SessionRenewal(n.sessions().Beat(ids, active)), nil
+	return SessionRenewal{Unknown: n.sessions().Beat(ids, active)}, nil
 }
 
 // KeepAliveSessions is RenewSessions with one list, which has all sessions to open again.
 func (n *Node) KeepAliveSessions(ids, active []string) (unknown []string, err error) {
 	renewal, err := n.RenewSessions(ids, active)
-	return session.Keepalives(renewal).All(), err
+	return renewal.Unknown, err
 }
 
 // CloseSession ends a session of this node without a release.

@@ -4147,7 +4147,7 @@ components:
           description: The service's name.
           type: string
         total:
-          description: Number of instances.
+          description: Number of instances. Those of members that have left count only while they are healthy.
           type: integer
         unhealthy:
           allOf:
@@ -4234,8 +4234,7 @@ components:
     Session:
       properties:
         epoch:
-          description: When the client connected to that node, in Unix milliseconds. It increases when the session
-            moves or is reopened after ending.
+          description: When the session was last opened, in Unix milliseconds. It increases with each open.
           format: int64
           minimum: 0
           type: integer
@@ -4385,7 +4384,8 @@ components:
     SessionRenewal:
       properties:
         reopen:
-          description: Those of them that were renewed, and only need a new epoch.
+          description: Those of them that were renewed, and only need a new epoch. Only agents up to 0.9.0 list
+            any.
           items:
             type: string
           type: array

@@ -45,7 +45,7 @@ var (
 	descSessions      = describe("sessions", "Client sessions on this node, by state.", "state")
 	descSessionEnds   = describe("session_ends_total", "Ended sessions that this node has reported, by reason.", "reason")
 	descSessionCopies = describe("session_copies", "Sessions of other nodes that this node replicates.")
-	descSessionUnsafe = describe("session_pages_unsafe", "Shards of this node's sessions with fewer than two current replicas.")
+	descSessionUnsafe = describe("session_pages_unsafe", "Shards of this node's sessions with fewer than two current replicas, or without the one for another zone.")
 
 	descReleasesPending = describe("session_releases_pending", "Releases on this node that no releaser has acknowledged.")
 	descReleaseAge      = describe("session_release_oldest_age_seconds", "Age of the oldest pending release; 0 if there is none.")
@@ -176,8 +176,7 @@ func (s *Server) postSessionBeats(w http.ResponseWriter, r *http.Request) error 
 	var req SessionBeats
 	k, err := s.sessionRequest(r, &req)
 	if err == nil {
-		result := k.Beat(req.IDs, req.Active)
-		WriteJSON(w, SessionRenewal{Unknown: append([]string{}, result.All()...), Reopen: result.Reopen})
+		WriteJSON(w, SessionRenewal{Unknown: append([]string{}, k.Beat(req.IDs, req.Active)...)})
 	}
 	return err
 }

@@ -18,8 +18,7 @@ type SessionRequest struct {
 type Session struct {
 	ID   string `json:"id"`
 	Node string `json:"node"`
-	// Epoch grows each time the client moves to another node or reopens an ended session. It is a Unix time in
-	// milliseconds.
+	// Epoch grows with each open. It is a Unix time in milliseconds.
 	Epoch uint64 `json:"epoch"`
 	Note  string `json:"note,omitempty"`
 	// Opened is by the clock of Node.
@@ -52,7 +51,7 @@ type SessionRenewal struct {
 	// Unknown are sessions that are not open at this node. The response also lists those of Reopen here, for programs
 	// that read only this field. Client.RenewSessions removes them.
 	Unknown []string `json:"unknown"`
-	// Reopen are sessions that were renewed, but need a new epoch.
+	// Reopen are sessions that were renewed, but need a new epoch. Only agents up to 0.9.0 list any.
 	Reopen []string `json:"reopen,omitempty"`
 }
 

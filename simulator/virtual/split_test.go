@@ -3,13 +3,11 @@ package virtual
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"sync"
 	"testing"
 	"time"
 
 	"heartbeat/gossip"
-	"heartbeat/gossip/httpapi"
 	"heartbeat/membership"
 	"heartbeat/simulator/testtier"
 )
@@ -65,22 +63,4 @@ func awaitReplica(ctx context.Context, t *testing.T, node *gossip.Node, short bo
 		}
 	}
 	t.Error("n14 has not returned with its new tags")
-}
-
-// A program that reads only the field unknown must reopen a session whose client may have been beyond the split.
-func TestSessionThatNeedsANewEpochIsUnknownOverHTTP(t *testing.T) {
-	runLinks(t, 3, 1, "", "for: 1m, partition: {groups: [n3]}", func(r linkRun) {
-		for range 2 {
-			time.Sleep(time.Second / 10)
-			if _, err := r.nodes[0].current().OpenSession(gossip.Session{ID: "a", TTL: time.Hour}); err != nil {
-				t.Error(err)
-			}
-		}
-		time.Sleep(20 * time.Second)
-		var got httpapi.SessionRenewal
-		err := r.nodes[0].ask(r.ctx, http.MethodPost, "/v1/sessions/beat", httpapi.SessionBeats{IDs: []string{"a"}}, &got)
-		if err != nil || fmt.Sprint(got) != "{[a] [a]}" {
-			t.Errorf("got %+v and %v, want the session in both lists", got, err)
-		}
-	})
 }

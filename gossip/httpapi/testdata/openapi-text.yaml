@@ -649,7 +649,7 @@ fields:
     run_on: The member on which to run the command; absent if any will do.
   ServiceStatus:
     name: The service's name.
-    total: Number of instances.
+    total: Number of instances. Those of members that have left count only while they are healthy.
     healthy: Instances that are healthy and get traffic.
     draining: Instances that are drained.
     unhealthy: The other instances; absent if there are none.
@@ -723,8 +723,7 @@ fields:
   Session:
     id: The session's ID.
     node: The node that owns it.
-    epoch: When the client connected to that node, in Unix milliseconds. It increases when the session moves or is
-      reopened after ending.
+    epoch: When the session was last opened, in Unix milliseconds. It increases with each open.
     note: The note given when it was opened.
     opened: When it was opened.
     ttl_ms: Its TTL.
@@ -739,7 +738,7 @@ fields:
     active: Those whose clients were active.
   SessionRenewal:
     unknown: IDs to open again. They are not open on this node, or need a new epoch.
-    reopen: Those of them that were renewed, and only need a new epoch.
+    reopen: Those of them that were renewed, and only need a new epoch. Only agents up to 0.9.0 list any.
   SessionsUnknown:
     unknown: IDs that are not open on this node.
   SessionBatch:

@@ -19,13 +19,16 @@ import (
 
 // cluster is a few nodes in virtual time that see at once who is up.
 type cluster struct {
-	config Config
-	dir    string
+	config   Config
+	dir      string
+	hadNames func(node, cluster string) bool
 
 	mu      sync.Mutex
 	nodes   map[string]*node     // guarded by mu
 	down    map[string]time.Time // guarded by mu
 	off     map[string]bool      // guarded by mu; machines that do not answer
+	zones   map[string]string    // guarded by mu
+	noZones map[string]bool      // guarded by mu; nodes that ignore them, as 0.9.0 does
 	version uint64               // guarded by mu
 	loss    int                  // guarded by mu; every so many letters one is lost
 	mute    string               // guarded by mu; messages to and from this node are lost
@@ -75,6 +78,7 @@ func (c *cluster) start(name string) *node {
 	delete(c.off, name)
 	c.mu.Unlock()
 	if c.dir != "" {
+		n.AcceptStoreOf(c.hadNames)
 		if err := n.OpenStore(c.file(name), ""); err != nil {
 			panic(err)
 		}
@@ -145,6 +149,9 @@ func (n *node) Peers() Peers {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
 	p := Peers{Version: n.cluster.version, Up: slices.Sorted(maps.Keys(n.cluster.nodes)), Down: maps.Clone(n.cluster.down), CutOff: n.cluster.cutOff}
+	if !n.cluster.noZones[n.name] {
+		p.Zones = maps.Clone(n.cluster.zones)
+	}
 	if n.stale != "" {
 		p.Up = slices.DeleteFunc(p.Up, func(name string) bool { return name == n.stale })
 		p.Down[n.stale] = time.Now().Add(-time.Hour)
@@ -311,7 +318,7 @@ func TestExpiryIsExact(t *testing.T) {
 		began := time.Now()
 		open(t, n1, "a", 30*time.Second)
 		time.Sleep(20 * time.Second)
-		if unknown := n1.Beat([]string{"a", "b"}, nil).Unknown; !slices.Equal(unknown, []string{"b"}) {
+		if unknown := n1.Beat([]string{"a", "b"}, nil); !slices.Equal(unknown, []string{"b"}) {
 			t.Errorf("unknown are %v, want b", unknown)
 		}
 		ev, err := n1.Next(t.Context(), 2)

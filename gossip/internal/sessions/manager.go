@@ -48,8 +48,7 @@ type Config struct {
 // Manager has a node's own sessions, and the copies of other nodes' shards that session.Placement assigns to it. It is
 // safe for concurrent use.
 type Manager struct {
-	// FormerCluster, if set before OpenStore, reports whether the cluster had that name.
-	FormerCluster func(name string) bool
+	hadNames func(node, cluster string) bool // see AcceptStoreOf; may be nil
 
 	self   string
 	node   Node
@@ -69,6 +68,7 @@ type Manager struct {
 	events      events
 	view        clusterView
 	replication replication
+	reopens     reopens
 	lookups     lookups
 	leave       leaveState
 	hosts       hostChecks
@@ -121,7 +121,7 @@ func (k *Manager) send(to string, l session.Letter) {
 type Stats struct {
 	Active, Idle int
 	Copies       int                     // of others' sessions
-	Unsafe       int                     // pages of this node that fewer than two others have
+	Unsafe       int                     // pages of this node that lack a replica
 	Ends         map[session.Kind]uint64 // since the start
 
 	Pending      int           // releases

@@ -310,7 +310,7 @@ func TestGrace(t *testing.T) {
 					}
 				})
 				time.Sleep(1100 * time.Millisecond)
-				unknown := n1.Beat(ids, nil).Unknown
+				unknown := n1.Beat(ids, nil)
 				if len(unknown) != tt.released {
 					t.Errorf("the keepalive reports %d sessions as unknown, want %d", len(unknown), tt.released)
 				}

@@ -2,6 +2,8 @@ package sessions
 
 import (
 	"fmt"
+	"hash/crc32"
+	"slices"
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
@@ -29,7 +31,8 @@ type recovery struct {
 	stoppedCleanly bool
 	origins        session.Origins
 
-	quorum       int // members that must be up before restored copies are judged
+	quorum       int      // former members that must be up before restored copies are judged
+	formerPeers  []uint32 // see header.Peers
 	missesNobody func() bool
 }
 
@@ -91,8 +94,12 @@ func (k *Manager) restoreStore(replay *session.Replay, h header, whole bool) {
 	if k.copies.Restore(time.Now(), replay) {
 		// Until it has rejoined, the node would take every owner for failed.
 		k.recovery.quorum = max(h.Members/2+1, 2)
+		k.recovery.formerPeers = h.Peers
 	}
-	k.recovery.had, k.view.members = k.recovery.had || k.own.Len() > 0, max(k.view.members, h.Members)
+	if h.Members > k.view.members {
+		k.view.members, k.view.peers = h.Members, h.Peers
+	}
+	k.recovery.had = k.recovery.had || k.own.Len() > 0
 	if h.ReleaserSeen > 0 {
 		k.releasers.seen = time.UnixMilli(h.ReleaserSeen)
 	}
@@ -103,14 +110,45 @@ func (k *Manager) restoreStore(replay *session.Replay, h header, whole bool) {
 }
 
 // rejoining reports whether a node with restored copies still sees too few members to judge their owners.
-func (r *recovery) rejoining(up int, run uint64) bool {
-	if up >= r.quorum || up > 1 && time.Since(time.UnixMilli(int64(run))) > quorumTime {
+func (r *recovery) rejoining(up []string, self string, run uint64) bool {
+	if r.quorum == 0 {
+		return false
+	}
+	waitedOut := len(up) > 1 && time.Since(time.UnixMilli(int64(run))) > quorumTime
+	if waitedOut || r.formerMembers(up, self) >= r.quorum {
 		r.quorum = 0
 	}
 	if r.quorum > 0 && r.missesNobody != nil && r.missesNobody() { // the cluster has shrunk, perhaps to this node
 		r.quorum = 0
 	}
 	return r.quorum > 0
+}
+
+// formerMembers counts this node and its peers of the last run. A new host on the smaller side of a partition says
+// nothing about the hosts on the other side. All count once the cluster has its former size, as it does after its hosts
+// were replaced or renamed, or if the store names no peers.
+func (r *recovery) formerMembers(up []string, self string) int {
+	if len(up) > len(r.formerPeers) {
+		return len(up)
+	}
+	count := 1
+	for _, peer := range hashOthers(up, self) {
+		if _, found := slices.BinarySearch(r.formerPeers, peer); found {
+			count++
+		}
+	}
+	return count
+}
+
+// hashOthers returns the sorted hashes of all names but self. Every commit writes them, so names would be too long.
+func hashOthers(names []string, self string) (hashes []uint32) {
+	for _, name := range names {
+		if name != self {
+			hashes = append(hashes, crc32.ChecksumIEEE([]byte(name)))
+		}
+	}
+	slices.Sort(hashes)
+	return hashes
 }
 
 // recall reads what a keeper has of an earlier process of this node. What the store knew better is ignored, or sessions

@@ -59,6 +59,7 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	k.out = append(k.out, revocations...)
 	next = sooner(sooner(next, again), k.own.DropAged(now))
 	next = sooner(next, k.reportDrops(now))
+	next = sooner(next, k.hastenReopens(now))
 	k.out = append(k.out, k.replication.flush(now, k.own, tookOver)...)
 	next = sooner(next, k.replication.due)
 	k.awake = time.Time{}

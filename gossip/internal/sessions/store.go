@@ -35,9 +35,10 @@ const (
 type header struct {
 	Format        int
 	Node, Cluster string
-	At            int64 // in Unix milliseconds, as ReleaserSeen
-	Clean         bool  // the process stopped after this commit
-	Members       int   // that were up when the node was last in a majority
+	At            int64    // in Unix milliseconds, as ReleaserSeen
+	Clean         bool     // the process stopped after this commit
+	Members       int      // that were up when the node was last in a majority
+	Peers         []uint32 // the others among them, from hashOthers; releases up to 0.9.0 drop it
 	ReleaserSeen  int64
 
 	Table  session.Position   // the state that was committed
@@ -102,6 +103,11 @@ func (k *Manager) OpenStore(path, cluster string) error {
 	defer k.worker.WakeUp()
 	defer k.mu.Unlock()
 	fresh := k.copies.Live() == 0
+	if s.last.Node != k.self {
+		replay.Rename(s.last.Node, k.self, s.last.Table, found)
+		s.last.Node = k.self
+		fresh = false // so the file is rewritten
+	}
 	s.last.beginRun()
 	k.restoreStore(replay, s.last, found)
 	if k.recovery.storeErr = err; err != nil {
@@ -122,19 +128,36 @@ func (k *Manager) OpenStore(path, cluster string) error {
 func (s *store) readHeader(data []byte) error {
 	var h header
 	err := pack.Decode(data, &h)
-	if former := s.manager.FormerCluster; err == nil && former != nil && former(h.Cluster) {
-		h.Cluster = s.last.Cluster
-	}
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %v", journal.ErrDamaged, err)
 	case h.Format != storeFormat:
 		return fmt.Errorf("%w: it has format %d, and this release reads format %d", ErrStoreUnusable, h.Format, storeFormat)
-	case h.Node != s.last.Node || h.Cluster != s.last.Cluster:
+	case !s.owns(h):
 		return fmt.Errorf("%w: it belongs to node %q in cluster %q", ErrStoreUnusable, h.Node, h.Cluster)
 	}
+	h.Cluster = s.last.Cluster
 	s.last = h
 	return nil
+}
+
+func (s *store) owns(h header) bool {
+	if h.Node == s.last.Node && h.Cluster == s.last.Cluster {
+		return true
+	}
+	return s.manager.hadNames != nil && s.manager.hadNames(h.Node, h.Cluster)
+}
+
+// AcceptStoreOf lets OpenStore open a store that this node wrote under other names. Call it first.
+func (k *Manager) AcceptStoreOf(hadNames func(node, cluster string) bool) { k.hadNames = hadNames }
+
+// commitNow starts a commit without the usual delay, and returns it.
+func (s *store) commitNow() *commit {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting = true
+	s.schedule()
+	return s.next
 }
 
 func (s *store) schedule() {
@@ -202,7 +225,8 @@ func (s *store) commit(final bool) error {
 	k, appendable := s.manager, s.file.Appendable()
 	k.mu.Lock()
 	h := s.last
-	h.Clean, h.Members = final, k.view.members
+	h.Clean = final
+	h.Members, h.Peers = k.view.members, k.view.peers
 	if seen := k.releasers.seen.UnixMilli(); seen > h.ReleaserSeen+time.Hour.Milliseconds() {
 		h.ReleaserSeen = seen
 	}
@@ -260,11 +284,7 @@ func (k *Manager) Sync(ctx context.Context) error {
 		defer k.mu.Unlock()
 		return k.recovery.storeErr
 	}
-	s.mu.Lock()
-	next := s.next
-	s.waiting = true
-	s.mu.Unlock()
-	s.schedule()
+	next := s.commitNow()
 	select {
 	case <-next.done:
 		return next.err

@@ -10,6 +10,12 @@ import (
 // sessionsFile is the session store. Earlier releases wrote a file named after the gossip.Store instead, at shutdown.
 const sessionsFile = "sessions.db"
 
+// renamableStore is the sessions component. Node lacks this method, because only the agent can tell a renamed data
+// directory from a copy.
+type renamableStore interface {
+	AcceptStoreOf(hadNames func(node, cluster string) bool)
+}
+
 // openSessions opens the session store and migrates the file of an earlier release. The store commits by itself, so the
 // saver that it returns only closes it, and prompts it to check its file.
 func (a *agent) openSessions(file stateFile, old gossip.Store, owner storeHeader) *saver {
@@ -19,9 +25,8 @@ func (a *agent) openSessions(file stateFile, old gossip.Store, owner storeHeader
 	db.name = sessionsFile
 	if a.dir != nil {
 		path := a.dir.file(sessionsFile)
-		// Not under a former node name: the replicas release those sessions, as for any member that has left.
-		a.node.AcceptSessionsOf(func(cluster string) bool {
-			return file.belongsTo(owner, storeHeader{Node: owner.Node, Cluster: cluster})
+		a.node.Component(old.Name).(renamableStore).AcceptStoreOf(func(node, cluster string) bool {
+			return file.belongsTo(owner, storeHeader{Node: node, Cluster: cluster})
 		})
 		if err := db.reclaim(func() error { return a.node.OpenSessionStore(path) }); err != nil {
 			db.setAside(path, err)

@@ -27,7 +27,7 @@
 //   - queue.go has the releases that this node must deliver. They stay in their shard until they are acknowledged.
 //   - shard.go versions both, so that replicas and the disk get only what has changed.
 //   - page.go places replicas: an ID hashes to one of 16,384 shards, and each shard has two replicas, whatever its
-//     owner.
+//     owner. It gets a third if one zone would have all copies.
 //   - replicator.go sends changes to the replicas until they acknowledge them.
 //   - copies.go is a replica's store of other nodes' sessions. surplus.go decides when it may delete one.
 //   - runs.go keeps runs apart. recall.go restores them to an owner that has restarted.
@@ -37,6 +37,7 @@
 //   - catchup.go asks which sessions other nodes declared lost while this node was cut off.
 //   - revoke.go tells a returning owner which of its sessions were released. deposit.go replicates that list.
 //   - persist.go converts changes to batches for the disk, and back. codec.go encodes them.
+//   - rename.go converts a store that was written under another node name.
 //
 // The package reads no clock and sends nothing; package sessions does both.
 package session

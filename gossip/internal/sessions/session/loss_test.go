@@ -8,7 +8,7 @@ import (
 // keeper is n1, which alone keeps the page of a session of n3's.
 func keeper() (c *Copies, keepers *Placement, page Copy) {
 	s := Session{ID: "a", Epoch: 1, TTL: time.Minute}
-	return NewCopies("n1", newTable("n1"), 0), new(Placement).With([]string{"n1"}), Copy{Page: PageOf(s.ID), Version: 1, Sessions: []Session{s}}
+	return NewCopies("n1", newTable("n1"), 0), new(Placement).With([]string{"n1"}, nil), Copy{Page: PageOf(s.ID), Version: 1, Sessions: []Session{s}}
 }
 
 // Who hands pages over has found that their owner is gone for good. The reader need not find out again.
@@ -72,7 +72,7 @@ func TestHandedCopyKeepsItsRunAndVersion(t *testing.T) {
 	sender.Take("n3", 2, &Letter{Run: 2})
 	sender.Down("n3", now, true)
 	now = now.Add(restartTime)
-	_, handed, _ := sender.Lose(now, new(Placement).With([]string{"n2"}))
+	_, handed, _ := sender.Lose(now, new(Placement).With([]string{"n2"}, nil))
 
 	receiver := NewCopies("n2", newTable("n2"), 0)
 	receiver.Adopt(now, handed[0].Letter.Handed, FlagQueue)
@@ -85,7 +85,7 @@ func TestHandedCopyKeepsItsRunAndVersion(t *testing.T) {
 
 	for name, c := range map[string]*Copies{"receiver": receiver, "restarted sender": restarted} {
 		c.Up(now, "n3", 3)
-		out := c.Recall(now, new(Placement).With([]string{c.self, "n3"}))
+		out := c.Recall(now, new(Placement).With([]string{c.self, "n3"}, nil))
 		if len(out) != 1 || out[0].Letter.RecallRun != 1 || out[0].Letter.Recall[0].Version != page.Version {
 			t.Errorf("the %s returns %+v, want version %d of run 1", name, out, page.Version)
 		}

@@ -201,6 +201,7 @@ type Replay struct {
 	owners  map[string]*owner
 	revoked map[string]*revoked
 	merged  merged
+	former  string // this node's name in the store, after Rename
 	Items   int
 }
 
@@ -264,7 +265,8 @@ func (c *Copies) Restore(now time.Time, p *Replay) (copies bool) {
 	}
 	for name, o := range p.owners {
 		if c.owners[name] == nil && !o.empty() {
-			c.owners[name], copies = o, true
+			c.owners[name] = o
+			copies = copies || name != p.former
 		}
 	}
 	for r := range p.merged.records {

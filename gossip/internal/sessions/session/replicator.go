@@ -74,8 +74,9 @@ func (t *Replicator) keeper(name string) *toldKeeper {
 func (t *Replicator) Choose(keepers *Placement) bool {
 	old := t.keepers
 	t.keepers = keepers
+	sameOwner := old.lots != nil && old.up[t.self] == keepers.up[t.self] // its zone is part of the choice
 	for page := range t.versions {
-		if old.lots != nil && old.lots[groupOf(page)] == keepers.lots[groupOf(page)] {
+		if sameOwner && old.lots[groupOf(page)] == keepers.lots[groupOf(page)] {
 			continue
 		}
 		now, before := keepers.Of(page, t.self), old.Of(page, t.self)
@@ -375,12 +376,13 @@ func (t *Replicator) confirmed(page int) (version uint64) {
 func (t *Replicator) Unsafe(table *Table) (unsafe int) {
 	for page, sh := range table.shards {
 		has := 0
-		for _, name := range t.keepers.Of(page, t.self) {
+		replicas := t.keepers.Of(page, t.self)
+		for _, name := range replicas {
 			if k := t.told[name]; k != nil && k.has[page] == sh.version {
 				has++
 			}
 		}
-		if has != 2 {
+		if has < max(2, len(replicas)) {
 			unsafe++
 		}
 	}

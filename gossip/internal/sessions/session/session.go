@@ -24,7 +24,7 @@ type Session struct {
 	_struct bool   `codec:",toarray"`
 	tag     uint32 // tagOf(ID), which spares a scan of a shard most string comparisons; 0 if not computed
 	ID      string
-	Epoch   uint64        // when the client came to this owner, in milliseconds since 1970, or more if another owner has more
+	Epoch   uint64        // when it was last opened, in milliseconds since 1970, or more if another owner has more
 	TTL     time.Duration // it expires after so long without a beat
 	Idle    time.Duration // it is idle after so long without an active beat; 0: never
 	Note    string

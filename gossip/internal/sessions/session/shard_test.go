@@ -105,7 +105,7 @@ func TestIncrementalPlacementEqualsAFullRanking(t *testing.T) {
 		keepers := &Placement{}
 		for range 4 {
 			up := rapid.SliceOfNDistinct(rapid.StringMatching("n[0-9]"), 0, 10, rapid.ID).Draw(t, "up")
-			keepers = keepers.With(slices.Clone(up))
+			keepers = keepers.With(slices.Clone(up), nil)
 			for page := 0; page < Pages; page += 401 {
 				salt := uint64(groupOf(page)) + 1
 				want := slices.DeleteFunc(slices.Clone(up), func(name string) bool { return name == "n1" })

@@ -22,7 +22,7 @@ func checkOf(pages ...Copy) *Letter {
 // recalled returns the sessions that a replica gives back to n3 after n3 has lost its disk.
 func recalled(c *Copies, now time.Time) (ids []string) {
 	c.Up(now, "n3", 2)
-	for _, out := range c.Recall(now, new(Placement).With([]string{c.self, "n3"})) {
+	for _, out := range c.Recall(now, new(Placement).With([]string{c.self, "n3"}, nil)) {
 		for _, page := range out.Letter.Recall {
 			for _, s := range page.Sessions {
 				ids = append(ids, s.ID)
@@ -59,7 +59,7 @@ func TestResynchronizationKeepsAcknowledgedShards(t *testing.T) {
 
 // New members displace both replicas of a shard before its owner has heard of them.
 func TestDisplacedShardOutlivesTheHandover(t *testing.T) {
-	grown := new(Placement).With([]string{"n1", "n2", "n3", "n4", "n5"})
+	grown := new(Placement).With([]string{"n1", "n2", "n3", "n4", "n5"}, nil)
 	id := "u"
 	for i := 0; slices.Contains(grown.Of(PageOf(id), "n3"), "n1"); i++ {
 		id = fmt.Sprint("u", i)
@@ -75,7 +75,7 @@ func TestDisplacedShardOutlivesTheHandover(t *testing.T) {
 			t.Error("a displaced shard, which gets no updates, answers a lookup")
 		}
 		if tc.back {
-			c.Displace(now, new(Placement).With([]string{"n1", "n3"}))
+			c.Displace(now, new(Placement).With([]string{"n1", "n3"}, nil))
 		}
 		now = now.Add(tc.after)
 		c.Up(now, "n3", 1)

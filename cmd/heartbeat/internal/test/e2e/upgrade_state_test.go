@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,41 @@ func TestUpgradeKeepsServicesLeadsAndSessions(t *testing.T) {
 	_, old := buildCommit(t, lastRelease)
 	t.Parallel()
 	upgradeAndDowngrade(t, old)
+}
+
+// No agent runs throughout, so only the files can carry the state to the other version.
+func TestStateSurvivesAChangeOfVersionDuringAFullStop(t *testing.T) {
+	testtier.System(t)
+	_, old := buildCommit(t, lastRelease)
+	t.Parallel()
+	c := &mixedCluster{upgrading: startOld(t, old, 3), old: old, sessions: map[string]*httpapi.Session{}}
+	n1 := c.agents[0]
+	c.run(n1, "lead voters --new --lease 3s n1 n2 n3")
+	for i, version := range []string{program, old} {
+		eligible := c.agents[i+1].name
+		c.run(n1, "lead eligible db "+eligible)
+		for _, a := range c.agents {
+			c.addState(a)
+		}
+		for _, a := range c.agents {
+			if err := a.stop(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, a := range c.agents {
+			a.binary = version
+			a.start()
+		}
+		for _, a := range c.agents {
+			eventually(t, func() error {
+				set, err := c.cli(a, "lead eligible db")
+				return errors.Join(err, contains(set, eligible), c.checkServices(a), c.checkSessions(a))
+			})
+			if aside, _ := filepath.Glob(a.home + "/*.corrupt-*"); aside != nil {
+				t.Errorf("%s could not read %v", version, aside)
+			}
+		}
+	}
 }
 
 func TestUpgradeFromOlderReleases(t *testing.T) {
@@ -133,7 +169,9 @@ func (c *mixedCluster) addState(a *agent) {
 	c.run(a, "drain drained"+n)
 	c.run(a, "beat backup"+n+" --every 1h --tag n="+n)
 	c.run(a, "announce deploy"+n+" release-"+n)
-	c.run(a, "sessions open client"+n+" --ttl 1h --note cart"+n)
+	for range 2 { // the other version must keep the epoch of the last open
+		c.run(a, "sessions open client"+n+" --ttl 1h --note cart"+n)
+	}
 	s, err := a.client.FindSession(c.t.Context(), "client"+n)
 	if err != nil || s.Node != a.name || s.Note != "cart"+n {
 		c.t.Fatalf("the session just opened on %s is %+v: %v", a.name, s, err)

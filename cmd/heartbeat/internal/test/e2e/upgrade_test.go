@@ -119,7 +119,8 @@ func startOld(t *testing.T, old string, size int) *upgrading {
 	c, first, second := &upgrading{t: t}, key(), key()
 	var seed []string
 	for i := range size {
-		a := newAgent(t, fmt.Sprintf("n%d", i+1), "CLUSTER_NAME=upgrade", "LEAVE_REJOIN=true", fmt.Sprintf("NODE_TAGS=role=web,rack=%d", i+1))
+		a := newAgent(t, fmt.Sprintf("n%d", i+1), "CLUSTER_NAME=upgrade", "LEAVE_REJOIN=true",
+			fmt.Sprintf("NODE_TAGS=role=web,rack=%d,zone=z%d", i+1, i/2))
 		ring := filepath.Join(a.home, "keyring.json")
 		if _, err := gossip.CreateKeyring(ring, first); err != nil {
 			t.Fatal(err)
