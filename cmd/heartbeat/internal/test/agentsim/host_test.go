@@ -116,6 +116,9 @@ func (h *host) settings() *config.Settings {
 	if h.w.option(wan) {
 		pairs = append(pairs, "profile=wan")
 	}
+	if h.w.option(zones) {
+		pairs = append(pairs, fmt.Sprint("node.tags=zone=z", h.index/zoneSize))
+	}
 	if h.w.has("keys") {
 		pairs = append(pairs, "encryption.keyring="+h.keyring())
 	}

@@ -30,9 +30,10 @@ const (
 	noDataDir  = "nodir"
 	noRejoin   = "norejoin" // leave.rejoin is false, so a stop ends the membership
 	byHand     = "byhand"   // there are no seeds: an operator joins each host once
+	zones      = "zones"    // each zoneSize consecutive hosts have the same tag "zone"
 )
 
-var allOptions = []string{oneSeed, unattended, ephemeral, drift, wan, noDataDir, noRejoin, byHand}
+var allOptions = []string{oneSeed, unattended, ephemeral, drift, wan, noDataDir, noRejoin, byHand, zones}
 
 type fault struct {
 	Kind   string
@@ -67,6 +68,7 @@ const (
 	firstFault   = 50.0 // the idle traffic is measured before
 	voterCount   = 3
 	maxJoins     = 2
+	zoneSize     = 3  // enough for an owner of sessions and two replicas
 	largeCluster = 13 // hosts, of which a minority is enough for a mass failure
 )
 
@@ -104,6 +106,7 @@ func newPlan(seed uint64, kinds []string) plan {
 	default:
 		p.drawOverlappingFaults()
 	}
+	p.drawZones()
 	slices.SortStableFunc(p.Faults, func(a, b fault) int { return cmp.Compare(a.At, b.At) })
 	return p.plan
 }
@@ -126,6 +129,28 @@ func (p *planner) drawOptions() {
 		p.Options = slices.DeleteFunc(p.Options, func(option string) bool { return option == oneSeed })
 		p.joined = maxJoins
 	}
+}
+
+// drawZones may end the plan with the loss of the second zone, which is a minority without the seed. It waits for the
+// recovery from the other faults, because a zone that is destroyed while it is cut off takes its data along.
+func (p *planner) drawZones() {
+	if p.Hosts <= zoneSize || p.IntN(2) == 0 {
+		return
+	}
+	p.Options = append(p.Options, zones)
+	replaced := slices.ContainsFunc(p.Faults, func(f fault) bool { return f.Kind == "retire" })
+	mayLose := slices.Contains(p.kinds, "lose") && !p.diskLost && !replaced
+	if !mayLose || !p.has("sessions") {
+		return
+	}
+	loss := fault{Kind: "lose", At: firstFault}
+	for _, f := range p.Faults {
+		loss.At = max(loss.At, f.At+f.For+2*calm*p.slowness())
+	}
+	for i := zoneSize; i < min(2*zoneSize, p.Hosts); i++ {
+		loss.Hosts = append(loss.Hosts, i)
+	}
+	p.add(loss)
 }
 
 // pick returns one of the preferred kinds that it may use, or else any other.
