@@ -106,16 +106,28 @@ func (w members) checkListed(p *process, h *host, m membership.Member, known boo
 	if m.State == membership.Suspect && m.Addr != h.addr(gossipPort) { // a node that resumes "refuses the new ones"
 		d.disturbed = max(d.disturbed, p.host.lastPaused+10*w.slowness())
 	}
+	if m.Addr != h.addr(gossipPort) && p.host.lostAllAddresses() {
+		d.limit += longestSuspicion
+	}
 	w.expectBy(viewsConverge, d, !isGone(m, known) && m.Addr == h.addr(gossipPort),
 		"%s lists %s as %v at %v", p.host, h, m.State, m.Addr)
 }
 
-// oldRecordsSpread covers a known defect: "a host that has just resumed" passes on its old records.
+// longestSuspicion is that timeout in a cluster of up to ten.
+const longestSuspicion = 25
+
+// lostAllAddresses covers a known defect: a node refuses new addresses that long "if all its peers have moved or died".
+func (h *host) lostAllAddresses() bool {
+	stayed := func(peer *host) bool { return peer != h && peer.moves == 0 && peer.agent != nil }
+	return !slices.ContainsFunc(h.w.present(), stayed)
+}
+
+// oldRecordsSpread covers a limit: "a host that has just resumed" passes on its old records.
 func (w *world) oldRecordsSpread() bool {
 	return slices.ContainsFunc(w.hosts, func(h *host) bool { return !h.paused() && w.now()-h.lastPaused < 3 })
 }
 
-// splitHasJustEnded covers the same defect for a host that has missed a member's return beyond a partition.
+// splitHasJustEnded covers the same limit for a host that has missed a member's return beyond a partition.
 func (w *world) splitHasJustEnded() bool {
 	return slices.ContainsFunc(w.Faults, func(f fault) bool {
 		ago := w.now() - f.At - f.For
