@@ -88,9 +88,10 @@ type Config struct {
 	// crashes later.
 	AwarenessMax int
 
-	// SuspicionMult is suspicion.mult: 1 to 64. Minimum suspicion timeout, in units of log10(N) probe intervals. A suspect
-	// has this long to refute; N counts as at least 10. A higher value means fewer false positives and slower detection.
-	// The minimum applies once suspicion.mult - 2 other members also accuse the suspect.
+	// SuspicionMult is suspicion.mult: 1 to 64. Minimum suspicion timeout, in units of log10(N) probe intervals; for a
+	// frozen or cut-off host, raise verdict.silence instead. N counts as at least 10. The minimum applies once
+	// suspicion.mult - 2 other members also accuse the suspect. A higher value gives slow members more time to refute, and
+	// delays verdicts that have no quorum of witnesses.
 	SuspicionMult int
 	// SuspicionMaxTimeoutMult is suspicion.max_timeout_mult: 1 to 64. Maximum suspicion timeout, as a multiple of the
 	// minimum. It applies while no other member confirms the suspicion (Lifeguard). A higher value protects better against

@@ -205,9 +205,10 @@ var table = []setting.Of[Config]{
 
 	{Key: "suspicion.mult", Kind: "int", Bounds: "1 to 64", Default: "4", WAN: "6", Local: "3",
 		Field: func(c *Config) any { return &c.SuspicionMult },
-		Text: `Minimum suspicion timeout, in units of log10(N) probe intervals. A suspect has this long to refute; N
-			counts as at least 10. A higher value means fewer false positives and slower detection. The minimum
-			applies once suspicion.mult - 2 other members also accuse the suspect.`},
+		Text: `Minimum suspicion timeout, in units of log10(N) probe intervals; for a frozen or cut-off host, raise
+			verdict.silence instead. N counts as at least 10. The minimum applies once suspicion.mult - 2 other members
+			also accuse the suspect. A higher value gives slow members more time to refute, and delays verdicts that
+			have no quorum of witnesses.`},
 	{Key: "suspicion.max_timeout_mult", Kind: "int", Bounds: "1 to 64", Default: "6",
 		Field: func(c *Config) any { return &c.SuspicionMaxTimeoutMult },
 		Text: `Maximum suspicion timeout, as a multiple of the minimum. It applies while no other member confirms the

@@ -254,6 +254,7 @@ func TestSendPlainNeedsAcceptPlain(t *testing.T) {
 func TestSetRefuses(t *testing.T) {
 	for _, tc := range []struct{ key, value, want string }{
 		{"probe.intervall", "1s", `"probe.intervall" is not known; did you mean "probe.interval"?`},
+		{"suspicion.timeout", "1s", `"suspicion.mult", or "verdict.silence"`},
 		{"zzz", "1s", `"zzz" is not known`},
 		{"probe.interval", "1", `probe.interval: "1" has no unit: write 1s`},
 		{"probe.indirect", "three", `"three" is not a whole number`},

@@ -143,5 +143,9 @@ func Nearest(typed string, candidates []string) string {
 	if near == "" {
 		return ""
 	}
+	// Whoever looks for SWIM's suspicion timeout finds these settings, which do not help a frozen host.
+	if strings.HasPrefix(near, "suspicion.") {
+		return fmt.Sprintf(`; did you mean %q, or "verdict.silence", the timeout for a silent host?`, near)
+	}
 	return fmt.Sprintf("; did you mean %q?", near)
 }

@@ -164,10 +164,11 @@ probe:
   #awareness_max: 8
 
 suspicion:
-  # Minimum suspicion timeout, in units of log10(N) probe intervals. A suspect
-  # has this long to refute; N counts as at least 10. A higher value means fewer
-  # false positives and slower detection. The minimum applies once
-  # suspicion.mult - 2 other members also accuse the suspect.
+  # Minimum suspicion timeout, in units of log10(N) probe intervals; for a
+  # frozen or cut-off host, raise verdict.silence instead. N counts as at least
+  # 10. The minimum applies once suspicion.mult - 2 other members also accuse
+  # the suspect. A higher value gives slow members more time to refute, and
+  # delays verdicts that have no quorum of witnesses.
   # Allowed: 1 to 64.
   #mult: 4
 
