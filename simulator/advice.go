@@ -205,7 +205,8 @@ func (a *adviser) costs(ctx context.Context, set string, before, after *result.R
 	}
 	opts, arms := a.opts, []result.Arm{{Result: before}, {Set: []string{set}, Result: after}}
 	opts.Seeds = scenario.Seeds{{First: 1, Last: costSeeds}}
-	if _, err := runExtra(ctx, []*Experiment{a.e, changed}, arms, opts); err != nil || ctx.Err() != nil {
+	exps := []*Experiment{a.e, changed}
+	if _, err := runExtra(ctx, extraFor(exps, arms), exps, arms, opts); err != nil || ctx.Err() != nil {
 		return nil, cmp.Or(err, ctx.Err())
 	}
 	rows := oracle.Compare(before.Runs, after.Runs).Rows

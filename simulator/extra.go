@@ -2,10 +2,12 @@ package simulator
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
 )
@@ -21,12 +23,49 @@ type extra struct {
 	Slow bool `json:"slow,omitempty"`
 }
 
-// extraFor returns what the finished arms lack. It is zero unless their detectors differ.
-func extraFor(exps []*Experiment, done []result.Arm) (x extra) {
-	differs := func(a result.Arm) bool {
-		return slices.ContainsFunc(a.Set, tunesDetector) || detectorsDiffer(done[0].Result, a.Result)
+// String names the faults.
+func (x extra) String() string {
+	var names []string
+	if x.Freezes {
+		names = append(names, "frozen hosts")
 	}
-	if !slices.ContainsFunc(done, differs) {
+	if x.Killed {
+		names = append(names, "a killed process")
+	}
+	if x.DeadHost {
+		names = append(names, "a dead host")
+	}
+	return strings.Join(names, ", ")
+}
+
+// planExtra decides on the extra runs before any run begins, so that progress can count them.
+func planExtra(exps []*Experiment, arms []Arm, opts Options) (extra, error) {
+	var planned []result.Arm
+	runs := 0
+	for i, e := range exps {
+		res, err := describe(e, opts.seedsOf(e), opts.withEngine())
+		if err != nil {
+			return extra{}, fmt.Errorf("%s: %w", arms[i].Label, err)
+		}
+		planned = append(planned, result.Arm{Set: arms[i].Set, Result: res})
+		runs += opts.seedsOf(e).Len()
+	}
+	x := extraFor(exps, planned)
+	if x == (extra{}) || opts.WantExtra == nil {
+		return x, nil
+	}
+	if !opts.WantExtra(runs, x.String()) {
+		return extra{}, nil
+	}
+	return x, nil
+}
+
+// extraFor returns what the arms lack. It is zero unless their detectors differ.
+func extraFor(exps []*Experiment, arms []result.Arm) (x extra) {
+	differs := func(a result.Arm) bool {
+		return slices.ContainsFunc(a.Set, tunesDetector) || detectorsDiffer(arms[0].Result, a.Result)
+	}
+	if !slices.ContainsFunc(arms, differs) {
 		return x
 	}
 	slow := false
@@ -35,7 +74,7 @@ func extraFor(exps []*Experiment, done []result.Arm) (x extra) {
 		x.Freezes = x.Freezes || !has(func(s scenario.Step) bool { return s.For > 0 && s.Unwell == nil })
 		x.Killed = x.Killed || !has(func(s scenario.Step) bool { return s.Kill != nil && !s.Kill.Machine })
 		x.DeadHost = x.DeadHost || !has(func(s scenario.Step) bool { return s.Kill != nil && s.Kill.Machine })
-		interval, _ := time.ParseDuration(done[i].Result.Settings["probe.interval"]) // the node has accepted it
+		interval, _ := time.ParseDuration(arms[i].Result.Settings["probe.interval"]) // the node has accepted it
 		slow = slow || interval > 2*time.Second
 	}
 	x.Slow = slow && (x.Killed || x.DeadHost)
@@ -93,12 +132,16 @@ func (e *Experiment) withExtra(x extra) *Experiment {
 }
 
 // runExtra fills in Extra for arms that have all finished.
-func runExtra(ctx context.Context, exps []*Experiment, done []result.Arm, opts Options) (partial bool, err error) {
-	x := extraFor(exps, done)
+func runExtra(ctx context.Context, x extra, exps []*Experiment, done []result.Arm, opts Options) (partial bool, err error) {
 	if x == (extra{}) {
 		return false, nil
 	}
-	opts.Progress = nil // its total does not include these runs
+	if opts.WantExtra == nil {
+		opts.Progress = nil // the caller was not told of these runs, so its total lacks them
+	}
+	if opts.Progress != nil {
+		opts.Progress = extraProgress{opts.Progress}
+	}
 	for i, e := range exps {
 		res, err := Run(ctx, e.withExtra(x), opts)
 		if err != nil || res.Partial {
@@ -108,4 +151,11 @@ func runExtra(ctx context.Context, exps []*Experiment, done []result.Arm, opts O
 		done[i].Extra = res
 	}
 	return false, nil
+}
+
+// extraProgress counts extra runs, but keeps their verdicts out of the scenario's tally.
+type extraProgress struct{ Progress }
+
+func (p extraProgress) Finished(run *oracle.RunResult) {
+	p.Progress.Finished(&oracle.RunResult{Seed: run.Seed, BrokenOff: run.BrokenOff})
 }

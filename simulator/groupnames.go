@@ -22,7 +22,7 @@ const (
 // shortName says exactly which nodes a group has. It is empty if that takes too much room.
 func shortName(sc *scenario.Scenario, nodes []int) string {
 	withoutZones := &scenario.Scenario{Cluster: sc.Cluster}
-	for _, name := range []string{sc.GroupName(nodes), withoutZones.GroupName(nodes)} {
+	for _, name := range []string{withoutZones.GroupName(nodes), sc.GroupName(nodes)} {
 		if len(name) <= maxNameWidth {
 			return name
 		}
@@ -95,7 +95,7 @@ func (r roles) names(sc *scenario.Scenario, victims, others []int) (ofVictims, o
 	ofVictims, ofOthers = groupName(sc, victims), groupName(sc, others)
 	both := union(victims, others)
 	complement := len(both) == len(victims)+len(others) && len(union(both, r.down)) == sc.Cluster.Nodes
-	unwieldy := len(others) > len(victims) && len(sc.GroupName(others)) > len(theRest)
+	unwieldy := len(others) > len(victims) && len(ofOthers) > len(theRest)
 	unwieldy = unwieldy || shortName(sc, others) == ""
 	if complement && unwieldy {
 		ofOthers = theRest

@@ -44,6 +44,10 @@ type Options struct {
 	Jobs int
 	// Progress, when not nil, is told how the runs go.
 	Progress Progress
+	// WantExtra decides whether a sweep or comparison of detectors adds runs with the faults that the scenario lacks.
+	// It is called before the first run, and Progress then covers the added runs. If it is nil, they are always added,
+	// and Progress is not told of them.
+	WantExtra func(runs int, faults string) bool
 	// TraceDir, when not empty, gets the trace of each seed, as
 	// seed-N.trace.jsonl.
 	TraceDir string
@@ -58,6 +62,13 @@ func (o Options) withEngine() Options {
 		o.Engine = &virtual.Engine{T: o.T}
 	}
 	return o
+}
+
+func (o Options) seedsOf(e *Experiment) scenario.Seeds {
+	if o.Seeds.Len() == 0 {
+		return e.Scenario.Seeds
+	}
+	return o.Seeds
 }
 
 // Progress is told how runs go. Its methods may be called from several
@@ -76,10 +87,7 @@ type Progress interface {
 // as partial, and the error is nil. An error means that a seed could not be run
 // at all; the result then still has the others.
 func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, error) {
-	seeds := opts.Seeds
-	if seeds.Len() == 0 {
-		seeds = e.Scenario.Seeds
-	}
+	seeds := opts.seedsOf(e)
 	opts = opts.withEngine()
 	if err := opts.Engine.Check(e.Scenario); err != nil {
 		return nil, err

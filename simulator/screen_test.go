@@ -82,7 +82,7 @@ func TestScreenShowsTheAftermathOfACut(t *testing.T) {
 	suspect(42, 0, 10, 12, 14, 16)
 	wantScreen(t, e, []oracle.RunResult{judged(t, e, 1, history...)},
 		`^5 of the rest +·+▒+$`, ` the rest +n5, n6 .*\n +at most 1 node failed .*; 1 verdict after the repair$`,
-		` bystanders +n1 .* not failed\n +at most 4 nodes unreachable; traffic withdrawn needlessly 4 times$`)
+		` bystanders +n1 .* not failed\n +at most 4 nodes unreachable; wrongly taken for unreachable 4 times$`)
 }
 
 func TestVictimsAreNeverTheRest(t *testing.T) {
@@ -94,7 +94,7 @@ func TestBarShowsSomeOrAllOfAGroup(t *testing.T) {
 	e := thirtyNodes(t, "{at: 1s, for: 40s, partition: {groups: [[n5, n6]]}}")
 	run := judged(t, e, 1, change(10, 0, 4, membership.ChangeFailed), change(20, 0, 5, membership.ChangeFailed),
 		change(42, 0, 4, membership.ChangeJoined), change(50, 0, 5, membership.ChangeJoined))
-	wantScreen(t, e, []oracle.RunResult{run}, `^n5, n6 +·+▄+█+▄+·+$`, `only some of the row`)
+	wantScreen(t, e, []oracle.RunResult{run}, `^n5, n6 +·+▄+█+▄+·+$`, `only some of these nodes`)
 }
 
 func TestTimelineIsOfTheWorstRun(t *testing.T) {

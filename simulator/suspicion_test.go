@@ -46,7 +46,7 @@ timeline: [{at: 1s, kill: {node: n2, machine: true}}]`, nodes))
 		if _, err := trace.Tell(&story, bytes.NewReader(data), "n2"); err != nil {
 			t.Fatal(err)
 		}
-		verdict := fmt.Sprintf("failed at all %d by %.2fs", nodes-1, times["failed"][nodes-2])
+		verdict := fmt.Sprintf("all %d see it failed by %.2fs", nodes-1, times["failed"][nodes-2])
 		for _, want := range []string{run.Suspicion.String(), "1.00s  n2 loses power", verdict} {
 			if !strings.Contains(story.String(), want) {
 				t.Errorf("no %q in:\n%s", want, &story)

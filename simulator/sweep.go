@@ -200,11 +200,15 @@ func runArms(ctx context.Context, e *Experiment, arms []Arm, opts Options) (done
 	if err != nil {
 		return nil, false, err
 	}
+	x, err := planExtra(exps, arms, opts)
+	if err != nil {
+		return nil, false, err
+	}
 	done, partial, err = runEach(ctx, exps, arms, opts, nil)
 	if partial || err != nil {
 		return done, partial, err
 	}
-	partial, err = runExtra(ctx, exps, done, opts)
+	partial, err = runExtra(ctx, x, exps, done, opts)
 	return done, partial, err
 }
 

@@ -107,6 +107,9 @@ func (t *tracer) observed(at time.Duration, observer int, c membership.Change, f
 	if c.Cause == "quorum" || c.Cause == "mass_failure" {
 		l.Timeout = timeoutOf(oracle.Example{Evidence: c.CauseArgs["evidence"]})
 	}
+	if c.Kind == membership.ChangeFailed {
+		l.Cause = c.Cause
+	}
 	if c.Kind == membership.ChangeCondition {
 		l.Condition = c.Condition.String()
 	}

@@ -101,7 +101,7 @@ func loadAtMost(runs []RunResult, limit float64, format string, figure func(*Loa
 		}
 	}
 	text := fmt.Sprintf(format, worst) + ofRuns(len(seeds), len(runs))
-	return Outcome{Holds: len(seeds) == 0, Text: text + ".", Seeds: seeds}
+	return Outcome{Holds: len(seeds) == 0, Text: text + ".", Measured: fmt.Sprintf("%.4g", worst), Seeds: seeds}
 }
 
 func unmeasured(r *RunResult) Outcome {

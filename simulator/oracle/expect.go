@@ -17,6 +17,10 @@ import (
 type Outcome struct {
 	// Expected describes the expectation.
 	Expected string `json:"expected"`
+	// Brief is a shorter wording of Expected, if there is one.
+	Brief string `json:"brief,omitempty"`
+	// Measured has only the figures of Text that the expectation bounds. It can be empty.
+	Measured string `json:"measured,omitempty"`
 	// Measure names what it bounds, such as "detection time".
 	Measure string `json:"measure,omitempty"`
 	Holds   bool   `json:"holds"`
@@ -82,6 +86,7 @@ func Evaluate(expect []scenario.Expectation, runs []RunResult) []Outcome {
 			out[i] = evaluate(&expect[i], runs)
 		}
 		out[i].Expected = expect[i].String()
+		out[i].Brief = brief(&expect[i])
 	}
 	return out
 }
@@ -207,7 +212,14 @@ func inEvery(runs []RunResult, thing string, least, most int, count func(*RunRes
 	case len(runs) > 1:
 		text = fmt.Sprintf("%d to %d %ss per run, over %d runs", smallest, largest, thing, len(runs))
 	}
-	return Outcome{Holds: true, Text: text + "."}
+	held := Outcome{Holds: true, Text: text + "."}
+	switch {
+	case smallest < largest:
+		held.Measured = fmt.Sprintf("%d to %d", smallest, largest)
+	case most > 0:
+		held.Measured = strconv.Itoa(largest)
+	}
+	return held
 }
 
 // ofRuns says in how many runs a bound is broken, when that is worth saying.
@@ -246,7 +258,7 @@ func within(runs []RunResult, bound time.Duration, what string, value func(*RunR
 	if len(seeds) > 0 {
 		text += fmt.Sprintf(" (allowed: %s)", seconds(bound)) + ofRuns(len(seeds), len(runs))
 	}
-	return Outcome{Holds: len(seeds) == 0, Text: text + ".", Seeds: seeds}
+	return Outcome{Holds: len(seeds) == 0, Text: text + ".", Measured: worst.String(), Seeds: seeds}
 }
 
 // String writes a number of seconds, to the millisecond.
@@ -304,13 +316,13 @@ func detected(d *scenario.Detected, runs []RunResult) Outcome {
 
 // judgeTimes compares percentiles with their bounds.
 func judgeTimes(d *scenario.Detected, values []float64, crashes int, watched Number) Outcome {
-	text, holds := withinBounds(values, []timeBound{{"the median", 0.5, d.P50}, {"the 99th percentile", 0.99, d.P99}, {"the maximum", 1, d.Max}})
+	text, measured, holds := withinBounds(values, []timeBound{{"the median", 0.5, d.P50}, {"the 99th percentile", 0.99, d.P99}, {"the maximum", 1, d.Max}})
 	text = strings.ReplaceAll(text, never.String(), "more than "+watched.String())
 	text += fmt.Sprintf("; based on %s from %s", plural(len(values), "sample"), plural(crashes, "crash"))
 	if missing := len(values) - finite(values); missing > 0 {
 		text += fmt.Sprintf(", %d undetected", missing)
 	}
-	return Outcome{Holds: holds, Text: strings.ToUpper(text[:1]) + text[1:] + "."}
+	return Outcome{Holds: holds, Text: strings.ToUpper(text[:1]) + text[1:] + ".", Measured: measured}
 }
 
 // routedWithin holds for times of all runs together.
@@ -335,9 +347,9 @@ func timesWithin(p99, most time.Duration, runs []RunResult, times func(*RunResul
 		return Outcome{Holds: true, Text: "This never happened."}
 	}
 	slices.Sort(values)
-	text, holds := withinBounds(values, []timeBound{{"the 99th percentile", 0.99, p99}, {"the maximum", 1, most}})
+	text, measured, holds := withinBounds(values, []timeBound{{"the 99th percentile", 0.99, p99}, {"the maximum", 1, most}})
 	text += fmt.Sprintf("; based on %s from %s", plural(len(values), "sample"), plural(len(runs), "run"))
-	return Outcome{Holds: holds, Text: strings.ToUpper(text[:1]) + text[1:] + "."}
+	return Outcome{Holds: holds, Text: strings.ToUpper(text[:1]) + text[1:] + ".", Measured: measured}
 }
 
 // timeBound is the longest that a percentile of times may be; 0: any.
@@ -348,9 +360,9 @@ type timeBound struct {
 }
 
 // withinBounds compares percentiles of sorted times with their bounds.
-func withinBounds(values []float64, bounds []timeBound) (text string, holds bool) {
+func withinBounds(values []float64, bounds []timeBound) (text, measured string, holds bool) {
 	holds = true
-	var parts []string
+	var parts, figures []string
 	for _, b := range bounds {
 		if b.bound == 0 {
 			continue
@@ -362,8 +374,9 @@ func withinBounds(values []float64, bounds []timeBound) (text string, holds bool
 			part += fmt.Sprintf(" (allowed: %s)", seconds(b.bound))
 		}
 		parts = append(parts, part)
+		figures = append(figures, v.String())
 	}
-	return strings.Join(parts, "; "), holds
+	return strings.Join(parts, "; "), strings.Join(figures, ", "), holds
 }
 
 // finite counts the finite ones of sorted values.
@@ -449,7 +462,7 @@ func loadWithin(l *scenario.LoadBounds, runs []RunResult) Outcome {
 			seeds = append(seeds, runs[i].Seed)
 		}
 	}
-	text := fmt.Sprintf("In the busiest run, a node sent %.4g packets and %.4g bytes per second", float64(packets), float64(bytes))
+	text := fmt.Sprintf("In the busiest run, a node sent %.4g packets and %.4g bytes of payload per second", float64(packets), float64(bytes))
 	text += ofRuns(len(seeds), len(runs))
 	return Outcome{Holds: len(seeds) == 0, Text: text + ".", Seeds: seeds}
 }

@@ -13,7 +13,8 @@ type Dissemination struct {
 	Suspicions int `json:"suspicions"`
 	Refuted    int `json:"refuted"`
 	Failed     int `json:"failed"`
-	// Times has the time from the first node to the last, for each suspicion that reached all running, unpaused nodes.
+	// Times has the time from the first node to the last, for each suspicion that reached all running, unpaused nodes
+	// with no repair of a fault in between.
 	Times []Number `json:"times_s,omitempty"`
 }
 
@@ -40,7 +41,8 @@ type Suspicion struct {
 type SuspicionStep struct {
 	// At is when the first node took the step.
 	At Number `json:"at_s"`
-	// Kind is fault, repair, accusation, testimony, verdict, group, refutation, late, return, lapse or leave.
+	// Kind is fault, repair, accusation, testimony, verdict, refutation, late, return, lapse or leave. Earlier results
+	// also have group.
 	Kind string `json:"kind"`
 	// Text says what happened, and Spread how it reached the other nodes.
 	Text   string `json:"text"`

@@ -61,32 +61,81 @@ func direction(r *oracle.Row) (word, kind string) {
 	return "worse", "bad"
 }
 
-// sweepBanner gives the range of the measure that varies most, with the points at its two ends.
+// sweepBanner answers a sweep with the measure that varies most.
 func sweepBanner(s *result.Sweep, o *overview) *banner {
 	b := &banner{Kind: "warn", Text: "no clear difference between the points"}
 	if c := o.main(); c != nil {
-		with := func(end reading) string {
-			var labels []string
-			for i, r := range c.readings {
-				if r.text == end.text {
-					labels = append(labels, o.arms[i].Label)
-				}
-			}
-			if len(s.Parameters) > 1 && len(labels) > 1 {
-				return end.text + " at " + many(len(labels), "point")
-			}
-			return end.text + " with " + clean(labelList(labels))
-		}
-		least, most := c.extremes()
-		b.Text = c.name() + ": from " + with(least) + " to " + with(most)
-		switch {
-		case o.failsTest(c):
-			b.Text += " (may be chance)"
-		case c.tests == nil:
-			b.Text += " (not tested for chance)"
-		}
+		b.Text = clean(cmp.Or(contrastText(s, c), o.rangeText(c)))
 	}
 	return b.unlessIncomplete(s.Points, s.Partial)
+}
+
+// rangeText gives a measure's smallest and largest value, each with its points.
+func (o *overview) rangeText(c *armColumn) string {
+	with := func(end reading) string {
+		var labels []string
+		for i, r := range c.readings {
+			if r.text == end.text {
+				labels = append(labels, o.arms[i].Label)
+			}
+		}
+		return end.text + " with " + labelList(labels)
+	}
+	least, most := c.extremes()
+	return c.name() + ": from " + with(least) + " to " + with(most) + o.doubt(c)
+}
+
+// contrastText compares the curves of a sweep over two parameters where they are furthest apart. It is empty if they
+// differ nowhere.
+func contrastText(s *result.Sweep, c *armColumn) string {
+	if len(s.Parameters) < 2 {
+		return ""
+	}
+	pl := planeOf(s)
+	at, found := pl.widestGap(c)
+	if !found {
+		return ""
+	}
+	var values []string
+	var compared result.Sweep
+	for _, curve := range pl.curves {
+		values = append(values, curve.label+" "+c.readings[curve.points[at]].text)
+		compared.Points = append(compared.Points, s.Points[curve.points[at]])
+	}
+	where := " with " + pl.x.Key + "=" + pl.x.Values[at]
+	if isLoss(pl.x) {
+		where = " at " + pl.x.Values[at] + " loss"
+	}
+	// The sweep's own tests are against its first point, and say nothing about this difference.
+	tested := asComparison(&compared)
+	return capitalized(c.name()) + where + ": " + strings.Join(values, ", ") + overviewOf(tested).doubt(new(c.column(tested)))
+}
+
+// widestGap returns the index of the value of x at which the curves differ most, if they differ notably anywhere.
+func (pl plane) widestGap(c *armColumn) (at int, found bool) {
+	var widest oracle.Number
+	for k := range pl.curves[len(pl.curves)-1].points { // an interrupted sweep has the fewest points in its last curve
+		across := armColumn{measure: c.measure}
+		for _, curve := range pl.curves {
+			across.readings = append(across.readings, c.readings[curve.points[k]])
+		}
+		least, most := across.extremes()
+		if gap := most.value - least.value; across.spread() >= notable && gap > widest {
+			at, widest = k, gap
+		}
+	}
+	return at, widest > 0
+}
+
+// doubt qualifies a difference that no test has confirmed. With few seeds, chanceNote does that.
+func (o *overview) doubt(c *armColumn) string {
+	switch {
+	case o.failsTest(c):
+		return " (may be chance)"
+	case c.tests == nil:
+		return " (not tested for chance)"
+	}
+	return ""
 }
 
 // unlessIncomplete puts a warning before the figures if some runs did not finish.
@@ -114,18 +163,22 @@ func missedExpectations(arms []result.Arm) (missed []check) {
 			if c.Holds {
 				continue
 			}
-			if labels[c.Expected] == nil {
-				missed = append(missed, check{Expected: c.Expected})
+			expected := expectedText(c)
+			if labels[expected] == nil {
+				missed = append(missed, check{Expected: expected})
 			}
 			label := armName(&arm)
 			if strings.HasPrefix(c.Text, "Not measured") {
 				label += " (cannot be checked)"
 			}
-			labels[c.Expected] = append(labels[c.Expected], label)
+			labels[expected] = append(labels[expected], label)
 		}
 	}
 	for i, c := range missed {
 		missed[i].Text = "does not hold with " + labelList(labels[c.Expected])
+		if len(arms) > 2 && slices.EqualFunc(arms, labels[c.Expected], func(a result.Arm, l string) bool { return a.Label == l }) {
+			missed[i].Text = "does not hold anywhere"
+		}
 	}
 	if missed == nil && tested == len(arms) {
 		return []check{{Holds: true, Expected: "the scenario's expectations", Text: "hold in every row"}}

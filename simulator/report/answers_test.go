@@ -53,7 +53,7 @@ func TestAGainThatMissesADeadHostIsATradeOff(t *testing.T) {
 		Against:      []oracle.Comparison{oracle.Compare(a.Result.Runs, b.Result.Runs)},
 		AgainstExtra: []oracle.Comparison{oracle.CompareVerdicts(a.Extra.Runs, b.Extra.Runs)},
 	})
-	if got.Kind != "warn" || !strings.HasSuffix(got.Text, "false positives 12 -> 0; crashes that a node missed 0 -> 12") {
+	if got.Kind != "warn" || !strings.HasSuffix(got.Text, "false positives 12 -> 0; extra: crashes that a node missed 0 -> 12") {
 		t.Errorf("got %+v", got)
 	}
 }

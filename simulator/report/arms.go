@@ -14,7 +14,7 @@ func withAdded(arms []result.Arm) (all []result.Arm) {
 	for _, arm := range arms {
 		all = append(all, arm)
 		if arm.Extra != nil {
-			all = append(all, result.Arm{Label: arm.Label + ", added faults", Result: arm.Extra})
+			all = append(all, result.Arm{Label: arm.Label + ", extra runs", Result: arm.Extra})
 		}
 	}
 	return all

@@ -43,6 +43,11 @@ func TestPagesInABrowser(t *testing.T) {
 	for name := range pages(t) {
 		t.Run(name, func(t *testing.T) {
 			b := open(t, ctx, name)
+			b.Do(chromedp.EmulateViewport(1280, 900))
+			const picture = "document.querySelector('.plot, figure, #arms table')?.getBoundingClientRect().bottom ?? 0"
+			if bottom := browsertest.Eval[float64](b, picture); bottom > 900 && !strings.HasPrefix(name, "hostile") {
+				t.Errorf("the first picture ends %v pixels down", bottom)
+			}
 			if name != "large" { // a table of 1000 rows says nothing new
 				browsertest.Eval[int](b, "document.querySelectorAll('details').forEach((d) => { d.open = true; }), 1")
 			}
@@ -194,6 +199,7 @@ func TestPageCanBeUsed(t *testing.T) {
 		t.Errorf("the arrow keys lead to %q", text)
 	}
 
+	b.Do(chromedp.Click(chromedp.CSS("#detection summary")))
 	line := "document.querySelector('figure[data-chart=detection] path[data-line]').getAttribute('d')"
 	linear := browsertest.Eval[string](b, line)
 	b.Do(chromedp.Click(chromedp.CSS("figure[data-chart=detection] button")))

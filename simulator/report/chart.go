@@ -14,6 +14,8 @@ type chart struct {
 	Y     axis     `json:"y"`
 	Lines []series `json:"lines"`
 	Marks []mark   `json:"marks,omitempty"`
+	// Values writes each point's value beside it.
+	Values bool `json:"values,omitempty"`
 	// Lanes are drawn in place of lines, each as a bar of states over X.
 	Lanes []oracle.SuspicionView `json:"lanes,omitempty"`
 }
@@ -142,7 +144,7 @@ func detectionChart(runs []oracle.RunResult, sum *oracle.Summary) (c chart, ok b
 }
 
 // agreementChart shows how long views took to become right.
-func agreementChart(runs []oracle.RunResult) chart {
+func agreementChart(runs []oracle.RunResult, withJoin bool) chart {
 	var joined, first, settled []float64
 	for i := range runs {
 		if r := &runs[i]; r.BrokenOff == "" {
@@ -151,7 +153,7 @@ func agreementChart(runs []oracle.RunResult) chart {
 			settled = append(settled, float64(r.Convergence.Settled))
 		}
 	}
-	return chart{
+	c := chart{
 		Title: "Share of runs by time until all views are correct",
 		X:     axis{Label: "seconds", Toggle: true}, Y: axis{Label: "share of runs", Percent: true},
 		Lines: []series{
@@ -160,4 +162,8 @@ func agreementChart(runs []oracle.RunResult) chart {
 			distribution("converged, since the last action", settled),
 		},
 	}
+	if !withJoin {
+		c.Lines = c.Lines[1:]
+	}
+	return c
 }

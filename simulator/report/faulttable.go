@@ -109,7 +109,7 @@ func rowRemarks(f *result.Fault, row *result.Row, details bool) string {
 	p.add(row.Inherited, "a starting node copied an old verdict")
 	p.add(row.Left.Count > 0, "leave seen after %s", timesText(row.Left))
 	p.add(row.Late > 0, "%s after the repair", many(row.Late, "verdict"))
-	p.add(row.Needless > row.FalsePositives, "traffic withdrawn needlessly %s", many(row.Needless, "time"))
+	p.add(row.Needless > row.FalsePositives, "wrongly taken for unreachable %s", many(row.Needless, "time"))
 	backInMost := row.Back.Count > 0 && !row.Back.Median.Never()
 	p.add(backInMost && (details || row.Back.Max.Never()), "median recovery %s", span(row.Back.Median))
 	p.add(row.Excused, "these observers were themselves paused or cut off")

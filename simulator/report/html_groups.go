@@ -16,7 +16,8 @@ func HTMLComparison(w io.Writer, c *result.Comparison) error {
 	if len(c.Arms) > 0 {
 		first := c.Arms[0].Result
 		p.AgainNote, p.Failing = againNote(first), repeatFailing(c.Arms)
-		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", description(c.Arms...), []string{briefly(c.Arms), chanceNote(c)}
+		p.Title, p.Description, p.About = first.Scenario.Name+": comparison", description(c.Arms...), []string{briefly(c.Arms)}
+		p.Caveat = chanceNote(c)
 		p.Seconds = armSeconds(c.Arms)
 		p.Banner = comparisonBanner(c)
 		p.overview(overviewOf(c))
@@ -56,7 +57,7 @@ func (p *page) overview(o *overview) {
 		}
 	}
 	notes, checks := part{Text: strings.Join(o.notes(), " ")}, part{Checks: missedExpectations(o.arms)}
-	s.Parts = slices.Concat([]part{notes}, s.Parts, varying, similar, []part{checks})
+	s.Parts = slices.Concat(s.Parts, varying, similar, []part{notes, checks})
 	p.Sections = append(p.Sections, s)
 }
 
@@ -159,7 +160,8 @@ func HTMLSweep(w io.Writer, s *result.Sweep) error {
 		p.Title, p.Description = first.Scenario.Name+": sweep of "+strings.Join(varied, " and "), description(s.Points...)
 		c := asComparison(s)
 		o := overviewOf(c)
-		p.Banner, p.About = sweepBanner(s, o), []string{briefly(s.Points), chanceNote(c)}
+		p.Banner, p.About = sweepBanner(s, o), []string{briefly(s.Points)}
+		p.Caveat = chanceNote(c)
 		p.curves(planeOf(s), o)
 		p.overview(o)
 		p.faults(s.Points...)
@@ -194,7 +196,7 @@ func HTMLLoadCurve(w io.Writer, c *result.LoadCurve) error {
 	p.Sections = []section{
 		{ID: "messages", Title: "Load by cluster size", Parts: []part{p.chart("messages", chart{
 			Title: "Packets sent per node per second", X: nodes, Y: axis{Label: "packets per second", Log: true, Toggle: true},
-			Lines: []series{ours, all},
+			Lines: []series{ours, all}, Values: true,
 		})}},
 		{ID: "table", Title: "Figures", Parts: []part{{Table: t}}},
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -24,18 +25,16 @@ func HTML(w io.Writer, r *result.Result) error {
 	if seed, ok := r.FailingSeed(); ok {
 		p.Failing = repeatCommand(r, seed)
 	}
-	p.faults(result.Arm{Result: r})
-	if len(r.Checks) > 0 {
-		p.Sections = append(p.Sections, section{ID: "expectations", Title: "Expectations", Parts: []part{{Checks: checksOf(r)}}})
+	if finishedRuns(r) > 0 {
+		p.pictures(r)
 	}
-	if r.Summary.Runs > r.Summary.BrokenOff {
-		p.Points = []string{"Load per node: " + loadText(r)}
-		p.suspicion(r)
-		if slices.ContainsFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Heat.Rows) > 0 }) {
-			p.heat("Nodes declared failed over time")
-		} else { // the heatmap would be blank
-			p.Data.Heat = nil
-		}
+	if len(r.Checks) > 0 {
+		checks := []part{{Checks: checksOf(r)}}
+		p.Sections = append(p.Sections, section{ID: "expectations", Title: "Expectations", Parts: checks, Open: !r.Holds()})
+	}
+	p.faults(result.Arm{Result: r})
+	if finishedRuns(r) > 0 {
+		p.About = append(p.About, "load per node: "+loadText(r), figure(oracle.NodeHours(r.Runs))+" node-hours in all")
 		p.declared(r)
 		p.links(r)
 		p.statistics(r)
@@ -46,13 +45,33 @@ func HTML(w io.Writer, r *result.Result) error {
 	return p.write(w)
 }
 
+// pictures adds the timeline of the verdicts, and one suspicion. A timeline without verdicts is blank, so it appears
+// only if there is no suspicion either.
+func (p *page) pictures(r *result.Result) {
+	blank := !slices.ContainsFunc(r.Runs, func(run oracle.RunResult) bool { return len(run.Heat.Rows) > 0 })
+	switch {
+	case !blank:
+		p.heat("Nodes declared failed over time")
+	case toldRun(r) == nil:
+		p.heat("No node was declared failed at any time")
+	default:
+		p.Data.Heat = nil
+	}
+	p.suspicion(r)
+}
+
 // untested says that nothing was there to hold expectations against.
 func untested(r *result.Result) bool { return r.Partial && len(r.Runs) == 0 }
+
+func expectedText(c oracle.Outcome) string { return cmp.Or(c.Brief, c.Expected) }
 
 func checksOf(r *result.Result) []check {
 	var list []check
 	for _, c := range r.Checks {
-		k := check{Holds: c.Holds, Expected: c.Expected, Text: c.Text, Untested: c.Untested || untested(r), Steps: advice(r, c)}
+		k := check{
+			Holds: c.Holds, Expected: expectedText(c), Text: c.Text, Measured: c.Measured,
+			Untested: c.Untested || untested(r), Steps: advice(r, c),
+		}
 		if untested(r) {
 			k.Text = "Not tested: no run finished."
 		} else if len(c.Seeds) > 1 || len(r.Runs) > 1 && len(c.Seeds) > 0 {
@@ -68,7 +87,8 @@ func (p *page) heat(title string) {
 	if p.Data.Heat == nil {
 		return
 	}
-	parts := []part{{Text: "The color shows the share of the other running nodes that list a node as failed. Faults are shown above the grid. A line at the bottom of a row marks a fault on that node."}, {Heat: true}}
+	parts := []part{{Heat: true}, {Text: "The color shows the share of the other running nodes that list a node as failed. " +
+		"Faults are shown above the grid. A line at the bottom of a row marks a fault on that node."}}
 	if n := p.Data.Heat.LeftOut; n > 0 {
 		parts = append(parts, part{Text: fmt.Sprintf("To keep this page small, the %s with the fewest false positives can be seen only in the mean.", many(n, "run"))})
 	}
@@ -97,7 +117,7 @@ func (p *page) examples(r *result.Result) {
 		if len(run.Examples) > 0 {
 			e := &run.Examples[0]
 			line.Cells = append(line.Cells, row(e.At.String(), e.Suspected.String(), e.Observer, e.Subject, classText(e)).Cells...)
-			line.Cells = append(line.Cells, gridCell{Text: e.Reason, Kind: "words"})
+			line.Cells = append(line.Cells, gridCell{Text: reasonText(e), Kind: "words"})
 		}
 		t.Rows = append(t.Rows, line)
 	}
@@ -132,7 +152,11 @@ func (p *page) runs(r *result.Result) {
 		if run.CPU > 0 { // not every engine can tell
 			cpu = figure(run.CPU)
 		}
-		line := row("", figure(run.Joined), count(run.Verdicts.False()), count(run.Verdicts.Justified.Sum()), count(run.Accusations.Sum()), count(run.Refutations),
+		joined := "-"
+		if !skippedJoin(r) {
+			joined = figure(run.Joined)
+		}
+		line := row("", joined, count(run.Verdicts.False()), count(run.Verdicts.Justified.Sum()), count(run.Accusations.Sum()), count(run.Refutations),
 			slowest, figure(run.Convergence.Settled), figure(run.Load.UDP.BytesOut), figure(run.Load.TCP.BytesOut), cpu)
 		line.Cells[0] = seedCell(run.Seed)
 		if p.Data.Heat == nil {

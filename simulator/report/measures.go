@@ -37,8 +37,11 @@ const (
 	processTitle = "killed process\nfailed after"
 	healedTitle  = "recovery\nafter repair"
 	missedTitle  = "crashes that\na node missed"
+	joinedTitle  = "all joined\nafter"
 	packetsTitle = "packets/s\nper node"
 
+	extraFalseTitle    = "false positives\nwith crashes"
+	frozenFalseTitle   = "false positives\nwith frozen hosts"
 	disseminationTitle = "all know a\nsuspicion after"
 )
 
@@ -69,7 +72,7 @@ func measures() []measure {
 		{title: "cut-off node\nfailed after", value: partitionDetection, seconds: true, always: true},
 		detection(hostTitle, "host_detection", true),
 		detection(processTitle, "process_detection", true),
-		{title: "false positives\nin extra runs", value: total("false_alarms"), tests: falseTests, added: true},
+		{title: extraFalseTitle, value: total("false_alarms"), tests: falseTests, added: true},
 		{title: packetsTitle, value: level("packets_out"), tests: []string{"packets_out"}, always: true},
 		{title: disseminationTitle, value: median("dissemination"), remark: reachedAll, seconds: true, always: true,
 			tests: []string{"dissemination_p50"}},
@@ -79,15 +82,23 @@ func measures() []measure {
 		{title: missedTitle, value: total("undetected"), tests: missedTests, unless: crashes, added: true},
 		{title: "runs that end\nin wrong views", value: runsWith("runs_not_settled"), tests: []string{"runs_not_settled"},
 			unless: slices.Concat(verdicts, crashes, []string{healedTitle, missedTitle})},
-		{title: "traffic withdrawn\nneedlessly", value: total("needless_withdrawals"), tests: []string{"needless_withdrawals"}, unless: verdicts},
+		{title: "wrongly taken\nfor unreachable", value: total("needless_withdrawals"), tests: []string{"needless_withdrawals"}, unless: verdicts},
 		// False suspicions fall to 0 under heavy loss, and refutations do not. But only the former are better or worse.
 		{title: "suspicions\nrefuted", value: total("refutations"), tests: []string{"false_suspicions"}, unless: verdicts},
 		{title: "bytes/s\nper node", value: level("wire_bytes_out"), tests: []string{"wire_bytes_out"}, unless: []string{packetsTitle}},
-		{title: "all joined\nafter", value: joinTime, seconds: true},
+		{title: joinedTitle, value: joinTime, seconds: true},
 	}
 }
 
-func (m *measure) name() string { return strings.ReplaceAll(m.title, "\n", " ") }
+// heading is the title, marked if the figure is not of the scenario's own runs.
+func (m *measure) heading() string {
+	if m.added {
+		return "extra: " + m.title
+	}
+	return m.title
+}
+
+func (m *measure) name() string { return strings.ReplaceAll(m.heading(), "\n", " ") }
 
 func total(names ...string) func(*result.Result) (oracle.Number, bool) {
 	return func(r *result.Result) (n oracle.Number, ok bool) {
@@ -198,6 +209,13 @@ func partitionDetection(r *result.Result) (oracle.Number, bool) {
 func joinTime(r *result.Result) (oracle.Number, bool) {
 	n, ok := median("joined")(r)
 	return n, ok && len(r.Scenario.Bands) == 0
+}
+
+// skippedJoin reports whether the nodes were given the member list. Their time to join is then only that of the last
+// start. memberlist always joins, so that time would be a false win.
+func skippedJoin(r *result.Result) bool {
+	joined := slices.ContainsFunc(r.Runs, func(run oracle.RunResult) bool { return run.JoinLoad != nil })
+	return r.Engine == virtualEngine && finishedRuns(r) > 0 && !joined
 }
 
 func slowestRelease(r *result.Result) (oracle.Number, bool) {

@@ -47,15 +47,27 @@ type reading struct {
 func overviewOf(c *result.Comparison) *overview {
 	o := &overview{arms: c.Arms, few: seedsNeeded(c) > 0}
 	for _, m := range measures() {
-		column := armColumn{measure: m}
-		for i := range c.Arms {
-			column.readings = append(column.readings, m.read(c, i))
+		if m.title == extraFalseTitle && slices.ContainsFunc(c.Arms, addsFreezes) {
+			m.title = frozenFalseTitle
 		}
+		column := m.column(c)
 		if o.wants(&column) {
 			o.columns = append(o.columns, column)
 		}
 	}
 	return o
+}
+
+func addsFreezes(a result.Arm) bool {
+	return a.Extra != nil && slices.ContainsFunc(a.Extra.Faults, func(f result.Fault) bool { return f.Kind == result.FrozenHost })
+}
+
+func (m *measure) column(c *result.Comparison) armColumn {
+	column := armColumn{measure: *m}
+	for i := range c.Arms {
+		column.readings = append(column.readings, m.read(c, i))
+	}
+	return column
 }
 
 func (m *measure) read(c *result.Comparison, arm int) reading {
@@ -64,7 +76,7 @@ func (m *measure) read(c *result.Comparison, arm int) reading {
 		r, against = c.Arms[arm].Extra, c.AgainstExtra
 	}
 	if r == nil || finishedRuns(r) == 0 {
-		return reading{text: "not measured"}
+		return reading{text: notMeasured}
 	}
 	value, ok := m.value(r)
 	got := reading{value: value, measured: ok, text: figure(value)}
@@ -158,6 +170,11 @@ func (c *armColumn) varies() bool { return c.spread() >= notable || c.significan
 // qualifies reports whether a reading is a time that would mislead without its remark.
 func (c *armColumn) qualifies(r reading) bool { return c.seconds && r.remark != "" }
 
+// partial reports whether a time covers only some of the suspicions, which is not worth room on the first screen.
+func (c *armColumn) partial() bool {
+	return c.title == disseminationTitle && slices.ContainsFunc(c.readings, c.qualifies)
+}
+
 // similar reports whether one value can stand for all arms, without hiding a missing value or a slow tail.
 func (c *armColumn) similar() bool {
 	differs := func(r reading) bool { return !r.measured || c.qualifies(r) }
@@ -187,6 +204,9 @@ func (c *armColumn) covers(other *armColumn) bool {
 func (o *overview) wants(c *armColumn) bool {
 	if c.title == runningTitle { // otherwise it repeats the false positives
 		return slices.ContainsFunc(o.arms, func(a result.Arm) bool { return justified(a.Result) > 0 })
+	}
+	if c.title == joinedTitle && slices.ContainsFunc(o.arms, func(a result.Arm) bool { return skippedJoin(a.Result) }) {
+		return false
 	}
 	redundant := slices.ContainsFunc(o.columns, func(shown armColumn) bool {
 		return slices.Contains(c.unless, shown.title) && shown.covers(c)

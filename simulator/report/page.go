@@ -55,8 +55,8 @@ func hash(script string) string {
 type page struct {
 	Title, Description string
 	Banner             *banner
-	// Points follow the banner and support it.
-	Points   []string
+	// Caveat qualifies the banner. About says what was run, below the sections.
+	Caveat   string
 	About    []string
 	Sections []section
 	Command  string
@@ -80,6 +80,8 @@ type banner struct {
 type section struct {
 	ID, Title string
 	Parts     []part
+	// Open shows the section at once, as the first one always is. The others are folded.
+	Open bool
 }
 
 // part is one of its fields.
@@ -101,6 +103,7 @@ type part struct {
 type check struct {
 	Holds, Untested       bool
 	Expected, Text, Seeds string
+	Measured              string
 	Steps                 []step
 }
 

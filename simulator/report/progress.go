@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"sync"
@@ -31,6 +32,7 @@ type Progress struct {
 	runs  int
 	end   time.Duration            // of a run
 	under map[uint64]time.Duration // guarded by mu; how far the runs under way are
+	ends  map[uint64]time.Duration // guarded by mu; their lengths, which can differ from end
 	sum   tally                    // guarded by mu
 }
 
@@ -45,14 +47,18 @@ type tally struct {
 // own time, virtual or real. width is how wide the terminal is at the moment; it
 // is nil when out is none. An end of 0 is for runs of very different cost, from which no time left can be estimated.
 func NewProgress(out io.Writer, runs int, end time.Duration, width func() int) *Progress {
-	return &Progress{out: out, width: width, last: time.Now(), runs: runs, end: end, under: map[uint64]time.Duration{}}
+	return &Progress{
+		out: out, width: width, last: time.Now(), runs: runs, end: end,
+		under: map[uint64]time.Duration{}, ends: map[uint64]time.Duration{},
+	}
 }
 
 // Started tells that a seed's run begins.
-func (p *Progress) Started(seed uint64, _ time.Duration) {
+func (p *Progress) Started(seed uint64, end time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.under[seed] = 0
+	p.ends[seed] = end
 	p.show()
 }
 
@@ -72,6 +78,7 @@ func (p *Progress) Finished(run *oracle.RunResult) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.under, run.Seed)
+	delete(p.ends, run.Seed)
 	p.sum.done++
 	if run.BrokenOff != "" {
 		p.sum.brokenOff++
@@ -101,11 +108,12 @@ func (p *Progress) Close() error {
 	return nil
 }
 
-// passed returns how much time of the runs is over.
+// passed returns how much time of the runs is over, with each run scaled to the length end.
 func (p *Progress) passed() time.Duration {
 	sum := time.Duration(p.sum.done) * p.end
-	for _, at := range p.under {
-		sum += min(at, p.end)
+	for seed, at := range p.under {
+		share := min(1, float64(at)/float64(cmp.Or(p.ends[seed], p.end)))
+		sum += time.Duration(share * float64(p.end))
 	}
 	return sum
 }

@@ -96,13 +96,16 @@ var eventNames = []string{
 func (p *page) agreement(r *result.Result) {
 	t := &grid{Caption: "Seconds since the first start (joined) or the last action (views)", Head: []string{"", "median", "95 %", "slowest", "missed"}}
 	for _, name := range []string{"joined", "converged", "settled"} {
+		if name == "joined" && skippedJoin(r) {
+			continue
+		}
 		if a, ok := timeOf(&r.Summary, name); ok && a.Values > 0 {
 			t.Rows = append(t.Rows, metricRow(name, figure(a.P50.Value), interval(a.P50), figure(a.Max), count(a.Never)))
 		}
 	}
 	s := section{ID: "agreement", Title: "Convergence"}
 	if r.Summary.Runs-r.Summary.BrokenOff > 2 {
-		c := p.chart("agreement", agreementChart(r.Runs))
+		c := p.chart("agreement", agreementChart(r.Runs, !skippedJoin(r)))
 		c.Half = true
 		s.Parts = append(s.Parts, c)
 	}

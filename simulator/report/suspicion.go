@@ -48,10 +48,14 @@ func suspicionsText(r *result.Result) string {
 	if d.Suspicions == 0 {
 		return ""
 	}
-	p := phrases{"suspected " + many(d.Suspicions, "time")}
+	p := phrases{many(d.Suspicions, "suspicion")}
 	p.add(d.Refuted > 0, ", %s refuted", count(d.Refuted))
 	after, reached := median("dissemination")(r)
-	p.add(reached, "; all know after %s%s", briefSpan(after), reachedAll(r))
+	who := "all nodes"
+	if len(d.Times) < d.Suspicions {
+		who = count(len(d.Times)) + " reached all nodes, which"
+	}
+	p.add(reached, "; %s know after %s", who, briefSpan(after))
 	p.add(len(d.Times) > 1, " (median)")
 	return strings.Join(p, "")
 }
@@ -93,7 +97,7 @@ func (p *page) suspicion(r *result.Result) {
 		whole.Y.Percent = true
 		whole.Lines = append(whole.Lines, shareSeries(share, 0, 1))
 	}
-	parts := []part{{Pre: s.String()}, p.chart("suspicion", whole)}
+	var parts []part
 	if len(s.Shares) > 0 && len(s.Shares[0].Points) > 1 { // on the scale of the whole, dissemination is one jump
 		parts = append(parts, p.chart("dissemination", chart{
 			Title: "Dissemination: the share of the running nodes that know the suspicion",
@@ -101,11 +105,13 @@ func (p *page) suspicion(r *result.Result) {
 			Lines: []series{shareSeries(s.Shares[0], s.Shares[0].Points[0][0], 1000)},
 		}))
 	}
+	parts = append(parts, p.chart("suspicion", whole), part{Pre: s.String()})
 	var notes phrases
-	notes.add(disseminationOf(r).Suspicions > 1, "In all runs, members were %s.", suspicionsText(r))
+	notes.add(disseminationOf(r).Suspicions > 1, "In all runs: %s.", suspicionsText(r))
 	notes.add(seenLate(r), seenLateNote)
 	parts = append(parts, part{Text: strings.Join(notes, " ")})
-	p.Sections = append(p.Sections, section{ID: "suspicion", Title: fmt.Sprintf("One suspicion, in seed %d", run.Seed), Parts: parts})
+	title := fmt.Sprintf("One suspicion, in seed %d", run.Seed)
+	p.Sections = append(p.Sections, section{ID: "suspicion", Title: title, Parts: parts, Open: true})
 }
 
 func shareSeries(share oracle.SuspicionShare, origin, perSecond oracle.Number) series {

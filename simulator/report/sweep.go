@@ -34,7 +34,8 @@ type plane struct {
 
 // curve has the points that share a value of the other parameter.
 type curve struct {
-	name string
+	// name is label with the detector, if that could be mistaken.
+	name, label string
 	// points are indexes into the sweep's, in the order of x. An interrupted sweep lacks the last ones.
 	points []int
 }
@@ -59,13 +60,14 @@ func planeOf(s *result.Sweep) plane {
 			k = i / fastest
 		}
 		if k == len(p.curves) {
-			name := other.Values[k]
+			c := curve{label: other.Values[k]}
 			if namesDetector(other) {
-				name = withDetector(name, s.Points, i)
-			} else if name != "" {
-				name = other.Key + "=" + name
+				c.name = withDetector(c.label, s.Points, i)
+			} else if c.label != "" {
+				c.label = other.Key + "=" + c.label
+				c.name = c.label
 			}
-			p.curves = append(p.curves, curve{name: name})
+			p.curves = append(p.curves, c)
 		}
 		p.curves[k].points = append(p.curves[k].points, i)
 	}
@@ -117,15 +119,19 @@ func (o *overview) plotted() []*armColumn {
 	return columns
 }
 
-// curves adds a chart for each measure, with a line for each value of the second parameter.
+// curves adds a chart for each measure, with a line for each value of the second parameter. Only the first
+// is open.
 func (p *page) curves(pl plane, o *overview) {
 	onlyNames := isChoice(pl.x) && len(pl.curves) == 1
 	if len(pl.x.Values) < 2 || onlyNames {
 		return
 	}
-	s, ticks := section{ID: "curves", Title: "By " + parameterName(pl.x.Key)}, pl.ticks()
+	answer := section{ID: "curves", Title: "By " + parameterName(pl.x.Key)}
+	others := section{ID: "other-curves", Title: "Other measures"}
+	extra := section{ID: "extra-curves", Title: "Extra runs, with faults that the scenario lacks"}
+	ticks := pl.ticks()
 	for i, column := range o.plotted() {
-		c := chart{Title: column.name(), X: axis{Label: parameterName(pl.x.Key), Fit: true, Names: ticks}}
+		c := chart{Title: capitalized(column.name()), X: axis{Label: parameterName(pl.x.Key), Fit: true, Names: ticks}}
 		if column.seconds {
 			c.Y.Label = "seconds"
 		}
@@ -140,10 +146,21 @@ func (p *page) curves(pl plane, o *overview) {
 			c.Lines = append(c.Lines, line)
 		}
 		drawn := p.chart(fmt.Sprint("curve-", i), c)
-		drawn.Half = true
-		s.Parts = append(s.Parts, drawn)
+		drawn.Half = i > 0
+		switch {
+		case i == 0:
+			answer.Parts = []part{drawn}
+		case column.added:
+			extra.Parts = append(extra.Parts, drawn)
+		default:
+			others.Parts = append(others.Parts, drawn)
+		}
 	}
-	p.Sections = append(p.Sections, s)
+	for _, s := range []section{answer, others, extra} {
+		if len(s.Parts) > 0 {
+			p.Sections = append(p.Sections, s)
+		}
+	}
 }
 
 // gridLines is the room that one screen has for the grid of a sweep over two parameters.
@@ -152,7 +169,7 @@ const gridLines = 10
 // grid writes a column for each value of one parameter, and for each measure a row for each value of the other. It
 // names the measures that have no room.
 func (s *sheet) grid(pl plane, o *overview) {
-	columns := o.plotted()
+	columns := slices.DeleteFunc(o.plotted(), func(c *armColumn) bool { return c != o.main() && (c.added || c.partial()) })
 	shown := len(columns)
 	// Under heavy loss, false positives alone would mislead, so two measures always stay.
 	for ; shown > 2; shown-- {
@@ -173,7 +190,7 @@ func (s *sheet) grid(pl plane, o *overview) {
 			visible.columns = append(visible.columns, c)
 		case c.similar():
 			similar = append(similar, c)
-		default:
+		case !c.added && !c.partial():
 			omitted = append(omitted, c.name())
 		}
 	}
@@ -205,12 +222,12 @@ func (pl plane) table(columns []*armColumn) *grid {
 	}
 	titleWidth := 0
 	for _, c := range columns {
-		for line := range strings.SplitSeq(c.title, "\n") {
+		for line := range strings.SplitSeq(c.heading(), "\n") {
 			titleWidth = max(titleWidth, ansi.StringWidth(line))
 		}
 	}
 	for _, c := range columns {
-		title := append(strings.Split(strings.ToUpper(c.title), "\n"), make([]string, len(pl.curves))...)
+		title := append(strings.Split(strings.ToUpper(c.heading()), "\n"), make([]string, len(pl.curves))...)
 		for k, curve := range pl.curves {
 			cells := make([]string, len(t.Head))
 			cells[0] = pad(title[k], titleWidth+2) + curve.name
@@ -227,13 +244,14 @@ func (pl plane) table(columns []*armColumn) *grid {
 	return t
 }
 
-// gridExpectations is missedExpectations in one line. Several misses become a note: a sweep leaves the conditions that
-// the expectations were written for on purpose.
-func gridExpectations(points []result.Arm) (checks []check, note string) {
-	missed := missedExpectations(points)
-	if len(missed) < 2 {
-		return missed, ""
+// outgrowsExpectations reports whether a sweep adds so much loss to a scenario without faults, such as idle, that its
+// expectations tell no point from another.
+func outgrowsExpectations(s *result.Sweep) bool {
+	applies := func(p result.Arm) bool {
+		sc := &p.Result.Scenario
+		return !sc.Lossy || len(sc.Bands) > 0 || p.Result.Holds()
 	}
-	failing := slices.DeleteFunc(slices.Clone(points), func(p result.Arm) bool { return p.Result.Holds() })
-	return nil, fmt.Sprintf("%d of %d points miss expectations written for the unchanged scenario.", len(failing), len(points))
+	return slices.ContainsFunc(s.Parameters, isLoss) && !slices.ContainsFunc(s.Points, applies)
 }
+
+func isLoss(p result.Parameter) bool { return p.Key == "loss" || p.Key == "network.loss" }

@@ -92,10 +92,47 @@ func TestGridExplainsItsMarks(t *testing.T) {
 	if got := starredExamples([]armColumn{column}); got != "all know a suspicion after 51ms in 3/40 cases" {
 		t.Error(got)
 	}
-	lossy := sweepPoint("b", "", 3, 3)
-	lossy.Result.Checks = []oracle.Outcome{{Expected: "no verdicts"}, {Expected: "no suspicions"}}
-	checks, note := gridExpectations([]result.Arm{sweepPoint("a", "", 3, 0), lossy})
-	if checks != nil || !strings.HasPrefix(note, "1 of 2 points miss expectations") {
-		t.Error(checks, note)
+}
+
+// lossSweep has memberlist and heartbeat at two rates of loss, with these numbers of false positives.
+func lossSweep(falseRuns ...int) *result.Sweep {
+	s := &result.Sweep{Parameters: []result.Parameter{
+		{Key: "loss", Values: []string{"20%", "40%"}}, {Key: result.ArmKey, Values: []string{"memberlist", "heartbeat"}},
+	}}
+	for i, n := range falseRuns {
+		p := sweepPoint(fmt.Sprint("p", i), "", 12, n)
+		p.Result.Scenario.Lossy = true
+		p.Result.Checks = []oracle.Outcome{{Expected: "no false positive", Holds: n == 0}}
+		s.Points = append(s.Points, p)
+	}
+	return s
+}
+
+func TestSweepOfArms(t *testing.T) {
+	for want, s := range map[string]*result.Sweep{
+		"False positives at 40% loss: memberlist 12, heartbeat 0\n":                 lossSweep(1, 0, 12, 0),
+		"False positives at 40% loss: memberlist 12, heartbeat 9 (may be chance)\n": lossSweep(0, 0, 12, 9),
+		"False positives at 20% loss: memberlist 0, heartbeat 11\n":                 lossSweep(0, 11, 12),
+		"from 0 with p0, p1 to 12 with p2, p3\n":                                    lossSweep(0, 0, 12, 12),
+		"no false positive: does not hold with p2\n":                                lossSweep(0, 0, 12, 0),
+		"--details checks the scenario's expectations.\nAdd":                        lossSweep(1, 1, 12, 1),
+	} {
+		var got strings.Builder
+		if err := TerminalSweep(&got, s, Options{}); err != nil || !strings.Contains(got.String(), want) {
+			t.Errorf("%v; no %q in:\n%s", err, want, &got)
+		}
+	}
+}
+
+func TestJoinTimesAreComparedOnlyIfAllArmsJoin(t *testing.T) {
+	arm := func(joined oracle.Number, load *oracle.Load) result.Arm {
+		runs := []oracle.RunResult{{Joined: joined, JoinLoad: load}}
+		return result.Arm{Result: &result.Result{Engine: virtualEngine, Runs: runs, Summary: oracle.Summarize(runs)}}
+	}
+	for load, want := range map[*oracle.Load]bool{nil: false, {}: true} {
+		o := overviewOf(&result.Comparison{Arms: []result.Arm{arm(27, &oracle.Load{}), arm(9, &oracle.Load{}), arm(1, load)}})
+		if got := o.columns[len(o.columns)-1].title == joinedTitle; got != want {
+			t.Errorf("the last arm joined: %t; the time is shown: %t", want, got)
+		}
 	}
 }

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/charmbracelet/x/ansi"
-
 	"heartbeat/gossip"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/result"
@@ -122,7 +120,7 @@ func (s *sheet) flush(w io.Writer) error {
 func (s *sheet) identity(r *result.Result, details bool) {
 	lines := []string{setupText(r), changedText(r), pauseText(r)}
 	if details {
-		lines = append(about(r), description(result.Arm{Result: r}))
+		lines = append(about(r), figure(oracle.NodeHours(r.Runs))+" node-hours in all", description(result.Arm{Result: r}))
 	}
 	s.identityOf(r, append(lines, zonesOf(r).String())...)
 }
@@ -140,8 +138,8 @@ func setupText(r *result.Result) string {
 		parts = append(parts, detectorText(r))
 	}
 	text := strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), ", ")
-	if r.Summary.Runs > r.Summary.BrokenOff {
-		text += "; per node " + loadText(r)
+	if finishedRuns(r) > 0 && loadText(r) != notMeasured {
+		text += "; a node sends " + loadText(r)
 	}
 	return text
 }
@@ -313,17 +311,7 @@ func (s *sheet) headline(b *banner) {
 	}
 }
 
-// terse shortens expectations and their measurements for a line of 80 columns. Their full texts name JUnit's test
-// cases.
-var terse = strings.NewReplacer(
-	" by every live node; time from the kill:", ":",
-	"; time from the kill:", ":", "every running node's view is correct", "all views are correct", "last step ends", "last step",
-	"99th percentile at most", "p99 at most", "The slowest convergence took", "slowest", "The maximum is", "maximum",
-	"; the maximum is", ", maximum", "The median is", "median", "The 99th percentile is", "p99", "; the 99th percentile is", ", p99",
-	"release of a connected client", "wrong release", "releases of a connected client", "wrong releases",
-)
-
-// checks gives a passing expectation one line, with the measurement if there is room.
+// checks gives a passing expectation one line, with its measurement.
 func (s *sheet) checks(r *result.Result) {
 	for _, c := range checksOf(r) {
 		mark, style, text := "✓", styleGood, c.Text
@@ -336,19 +324,16 @@ func (s *sheet) checks(r *result.Result) {
 		if c.Seeds != "" {
 			text += " (" + c.Seeds + ")"
 		}
+		passed, expected := c.Holds && !c.Untested, c.Expected
+		if passed && c.Measured != "" {
+			expected += " (got " + c.Measured + ")"
+		}
 		lines := sheet{terminal: s.terminal}
-		lines.words(2, nil, terse.Replace(c.Expected))
-		expected := strings.TrimSpace(lines.String())
-		if c.Holds && !c.Untested {
-			measured, _, _ := strings.Cut(strings.TrimSuffix(terse.Replace(clean(text)), "."), "; based on")
-			repeats := strings.HasPrefix(measured, "No ") || strings.HasPrefix(measured, "This held")
-			if !repeats && ansi.StringWidth(expected+measured)+4 <= s.tableWidth() {
-				expected += "  " + s.paint(styleDim, measured)
-			}
-			s.line(s.paint(style, mark), " ", expected)
+		lines.words(2, nil, expected)
+		s.line(s.paint(style, mark), " ", strings.TrimSpace(lines.String()))
+		if passed {
 			continue
 		}
-		s.line(s.paint(style, mark), " ", expected)
 		s.words(2, &styleDim, text)
 		for _, next := range c.Steps {
 			s.words(2, nil, next.Text)
@@ -380,9 +365,16 @@ func (s *sheet) alarms(r *result.Result, opts Options) {
 func exampleText(e *oracle.Example) string {
 	text := fmt.Sprintf("at %s %s declared %s failed, suspected since %s: %s", e.At, e.Observer, e.Subject, e.Suspected, classText(e))
 	if e.Reason != "" {
-		text += "; " + e.Reason
+		text += "; " + reasonText(e)
 	}
 	return text
+}
+
+func reasonText(e *oracle.Example) string {
+	if e.Cause == "mass_failure" {
+		return "one of several members that went silent together"
+	}
+	return e.Reason
 }
 
 // classText spells out the class "frozen", which result.json uses for three kinds of node.

@@ -46,7 +46,11 @@ const barWidth = 12
 // overview writes a row for each arm, with a bar in one column unless that is nil. Columns that do not fit become text
 // below the table, first those that do not vary.
 func (s *sheet) overview(o *overview, bar *armColumn, details bool) {
-	columns := o.all()
+	columns := slices.DeleteFunc(o.all(), func(c *armColumn) bool { return !details && c != o.main() && c.partial() })
+	shown := overview{arms: o.arms}
+	for _, c := range columns {
+		shown.columns = append(shown.columns, *c)
+	}
 	var moved []armColumn
 	fits := func() bool {
 		_, _, total := o.table(columns, bar).layOut()
@@ -61,14 +65,7 @@ func (s *sheet) overview(o *overview, bar *armColumn, details bool) {
 	}
 	s.line()
 	s.table(o.table(columns, bar))
-	shown := overview{arms: o.arms, columns: slices.Clone(o.columns)}
 	for _, c := range moved {
-		// A time that covers only some of the suspicions is not worth several lines.
-		partial := c.title == disseminationTitle && slices.ContainsFunc(c.readings, c.qualifies)
-		if partial && !details {
-			shown.columns = slices.DeleteFunc(shown.columns, func(other armColumn) bool { return other.title == c.title })
-			continue
-		}
 		var cells []string
 		for _, r := range c.readings {
 			cells = append(cells, r.cell())
@@ -93,7 +90,7 @@ func (o *overview) all() (columns []*armColumn) {
 func (o *overview) table(columns []*armColumn, bar *armColumn) *grid {
 	t := &grid{Head: []string{""}}
 	for _, c := range columns {
-		t.Head = append(t.Head, "<"+strings.ToUpper(c.title))
+		t.Head = append(t.Head, "<"+strings.ToUpper(c.heading()))
 	}
 	for i, arm := range o.arms {
 		row := []gridCell{{Text: withDetector(arm.Label, o.arms, i)}}
@@ -161,7 +158,7 @@ func (s *sheet) arms(arms []result.Arm, expectations []check, opts Options) {
 		if c.Holds {
 			s.words(0, nil, "✓ "+c.Expected+" "+c.Text)
 		} else {
-			s.words(0, nil, "✗ "+terse.Replace(c.Expected)+": "+c.Text)
+			s.words(0, nil, "✗ "+c.Expected+": "+c.Text)
 		}
 	}
 	for i := range arms {
@@ -246,9 +243,10 @@ func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 		s.words(0, &styleDim, strings.Join(o.notes(), " "))
 	default:
 		s.grid(planeOf(sw), o)
-		var note string
-		expectations, note = gridExpectations(sw.Points)
-		s.words(0, &styleWarn, note)
+	}
+	if outgrowsExpectations(sw) && !opts.Details {
+		expectations = nil
+		s.words(0, &styleDim, "Loss is this sweep's only fault; --details checks the scenario's expectations.")
 	}
 	s.arms(sw.Points, expectations, opts)
 	return s.flush(w)
@@ -307,6 +305,7 @@ func (s *sheet) idleDetails(c *result.LoadCurve) {
 
 // accuracyText says what the baselines achieve.
 func accuracyText(c *result.LoadCurve) string {
-	return fmt.Sprintf("The baselines are periodic heartbeats that detect a crash within %s, with %s message loss and a false-positive probability of %.2g.",
+	return fmt.Sprintf("All-to-all is computed for heartbeats that detect a crash within %s, "+
+		"with %s message loss and a false-positive probability of %.2g.",
 		c.DetectionTime, percent(oracle.Number(c.Loss)), c.Mistake)
 }

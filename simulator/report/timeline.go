@@ -174,8 +174,8 @@ func (s *sheet) timeline(res *result.Result) {
 		r.paint(line, r.trimmed(l.Spans), '=')
 		lanes = append(lanes, lane{l.Label, string(line)})
 	}
-	legend := phrases{"█ failed  ▒ unreachable in any view"}
-	legend.add(hasMark(lanes, "▄░"), "  ▄ ░ only some of the row")
+	legend := phrases{"█ failed  ▒ unreachable"}
+	legend.add(hasMark(lanes, "▄░"), "  ▄ ░ only some of these nodes")
 	legend.add(len(res.Runs) > 1, "; worst run: seed %d", t.Seed)
 	legend.add(len(res.Runs) <= 1, "; seed %d", t.Seed)
 	s.lanes(r, indent, lanes, strings.Join(legend, ""))

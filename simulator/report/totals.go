@@ -1,7 +1,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,6 +40,8 @@ func cutOffText(arms ...result.Arm) string {
 	return "cut off"
 }
 
+const notMeasured = "not measured"
+
 // loadText gives the median traffic of a node.
 func loadText(r *result.Result) string {
 	if packets, ok := levelOf(&r.Summary, "packets_out"); ok {
@@ -50,44 +51,7 @@ func loadText(r *result.Result) string {
 	if packets, ok := levelOf(&r.Summary, "udp_packets_out"); ok {
 		return figure(packets.Median.Value) + " UDP packets/s"
 	}
-	return "not measured"
-}
-
-// missedMeasures names what the failed expectations bound, each once. Runs that did not finish fail all, and name none.
-func missedMeasures(r *result.Result) (names []string) {
-	if r.Partial || r.Summary.BrokenOff > 0 {
-		return nil
-	}
-	for _, c := range r.Checks {
-		name := cmp.Or(c.Measure, c.Expected)
-		if !c.Holds && !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// headlineText names what failed, or else gives the false positives, with the time in which they could occur. The
-// other verdicts on running nodes follow, because a fault that is bad enough has no false positives.
-func headlineText(r *result.Result) string {
-	size := fmt.Sprintf("%s of %s", many(len(r.Runs), "run"), many(r.Scenario.Nodes, "node"))
-	if finishedRuns(r) == 0 {
-		return "nothing was measured (" + size + ")"
-	}
-	c, _ := countOf(&r.Summary, "false_alarms")
-	wrong, hours := many(c.Total, "false positive"), figure(oracle.NodeHours(r.Runs))+" node-hours"
-	others := ""
-	if n := justified(r); n > 0 {
-		others = fmt.Sprintf("; running nodes declared failed %s while %s", many(n, "time"), cutOffText(result.Arm{Result: r}))
-		size += ", " + hours
-	} else {
-		wrong += " in " + hours
-	}
-	names := missedMeasures(r)
-	if i := slices.Index(names, "false positives"); i >= 0 {
-		names[i] = wrong
-	}
-	return cmp.Or(strings.Join(names, ", "), wrong) + others + " (" + size + ")"
+	return notMeasured
 }
 
 // description returns the scenario's own words, unless an override may have made them wrong.

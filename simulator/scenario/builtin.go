@@ -1,10 +1,13 @@
 package scenario
 
 import (
+	"bytes"
 	"embed"
 	"path"
 	"slices"
 	"strings"
+
+	"heartbeat/gossip/usertext"
 )
 
 //go:embed builtin/*.yaml
@@ -61,6 +64,26 @@ func builtinNames() []string {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// suggestBuiltins names the scenarios that have a word in their name or first paragraph, or else one with a similar name.
+func suggestBuiltins(word string) string {
+	const most, list = 8, "`heartbeat simulate list` describes all"
+	stem := strings.TrimSuffix(strings.ToLower(word), "s")
+	var related []string
+	for _, b := range Builtins() {
+		paragraph, _, _ := bytes.Cut(b.Data, []byte("\n#\n"))
+		if strings.Contains(b.Name+" "+strings.ToLower(headComment(paragraph)), stem) {
+			related = append(related, b.Name)
+		}
+	}
+	if len(related) > 0 && len(related) <= most {
+		return "try " + strings.Join(related, ", ") + "; " + list
+	}
+	if near := usertext.Nearest(word, builtinNames()); near != "" {
+		return "try " + near + "; " + list
+	}
+	return list
 }
 
 // headComment returns the comment that a file begins with, as one line.

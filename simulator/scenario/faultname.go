@@ -68,7 +68,7 @@ func (s *Scenario) partitionName(p *Partition) string {
 	case MinorityThird:
 		return count((n-1)/3) + " cut off"
 	case MajoritiesRing:
-		return "a ring of majorities"
+		return "each node reaches only its ring neighbors"
 	case Isolate:
 		if p.Nodes.IsZero() {
 			return count(1) + " isolated"
@@ -76,7 +76,7 @@ func (s *Scenario) partitionName(p *Partition) string {
 		return s.briefly(p.Nodes) + " isolated"
 	}
 	if len(p.Groups) == 0 {
-		return "two sides bridged by one node"
+		return "two sides linked only by one node"
 	}
 	f := Fault{Kind: PartitionFault}
 	f.addGroups(n, p.Groups)
@@ -89,7 +89,7 @@ func (s *Scenario) partitionName(p *Partition) string {
 	}
 	switch {
 	case p.Shape == Bridge:
-		return strings.Join(sides, " | ") + " bridged by " + s.briefly(p.Via)
+		return strings.Join(sides, " and ") + " linked only by " + s.briefly(p.Via)
 	case len(sides) > 2:
 		return "split into " + strings.Join(sides, " | ")
 	}

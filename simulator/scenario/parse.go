@@ -66,8 +66,7 @@ func Read(nameOrPath string) (name string, data []byte, err error) {
 	}
 	data, err = usertext.ReadFile(nameOrPath, MaxFileSize)
 	if errors.Is(err, os.ErrNotExist) && !strings.ContainsAny(nameOrPath, "./\\") {
-		return "", nil, fmt.Errorf("no built-in scenario or file is named %q; the built-in scenarios are %s",
-			nameOrPath, strings.Join(builtinNames(), ", "))
+		return "", nil, fmt.Errorf("no built-in scenario or file is named %q; %s", nameOrPath, suggestBuiltins(nameOrPath))
 	}
 	if err != nil {
 		return "", nil, fmt.Errorf("read the scenario: %w", err)

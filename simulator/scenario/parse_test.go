@@ -208,7 +208,7 @@ func TestLoad(t *testing.T) {
 		}
 	}
 	for path, want := range map[string]string{
-		"crush":      `no built-in scenario or file is named "crush"; the built-in scenarios are bridge, churn, crash`,
+		"crush":      `no built-in scenario or file is named "crush"; try crash;`,
 		"crush.yaml": "read the scenario: open crush.yaml",
 		".":          "read the scenario: read .: is a directory",
 	} {

@@ -16,13 +16,12 @@ type narrator struct {
 	told    []oracle.SuspicionStep
 }
 
-func (g *Log) steps(s *suspicion, all []*suspicion) []oracle.SuspicionStep {
+func (g *Log) steps(s *suspicion) []oracle.SuspicionStep {
 	n := &narrator{Log: g, s: s, subject: g.names[s.subject]}
 	n.fault()
 	n.accusation()
 	n.testimony()
 	n.verdict()
-	n.group(all)
 	n.outcome()
 	slices.SortStableFunc(n.told, func(a, b oracle.SuspicionStep) int { return cmp.Compare(a.At, b.At) })
 	if _, found := s.verdict(); !found && !g.truncated {
@@ -64,7 +63,7 @@ func (n *narrator) fault() {
 func (n *narrator) accusation() {
 	if e := n.s.events[0]; e.kind == suspected {
 		text := n.names[e.observer] + " suspects " + n.subject + incarnation(" (incarnation %d)", e)
-		n.say(e.at, "accusation", text, n.dissemination(n.s).known())
+		n.say(e.at, "accusation", text, n.known(n.dissemination(n.s)))
 	}
 }
 
@@ -100,76 +99,6 @@ func (n *narrator) verdict() {
 	n.say(e.at, "verdict", text, n.among(n.s, verdicts).reached("failed"))
 }
 
-// group tells of the members that one observer lost together with the subject, through the same fault.
-func (n *narrator) group(all []*suspicion) {
-	kind := unreachable
-	if _, found := n.s.verdict(); found {
-		kind = failed
-	}
-	own := n.s.firsts(kind)
-	fault, _ := n.cause(n.s)
-	if len(own) == 0 || fault == nil {
-		return
-	}
-	lost := map[node][]event{n.s.subject: own}
-	for _, other := range all {
-		overlaps := other.start() <= n.s.end() && n.s.start() <= other.end()
-		if !overlaps || lost[other.subject] != nil {
-			continue
-		}
-		events := other.firsts(kind)
-		if !slices.ContainsFunc(events, func(e event) bool { return e.observer == own[0].observer }) {
-			continue
-		}
-		if its, _ := n.cause(other); its != nil && its.Text == fault.Text {
-			lost[other.subject] = events
-		}
-	}
-	if len(lost) == 1 {
-		return
-	}
-	p := n.among(n.s, completions(lost))
-	observer := n.names[p.events[0].observer]
-	text := fmt.Sprintf("%s has %d members as %s", observer, len(lost), states[kind])
-	if total := listed(all, p.events[0]); total > len(lost) {
-		text = fmt.Sprintf("%s has %d as %s, %d by this fault", observer, total, states[kind], len(lost))
-	}
-	n.say(p.first(), "group", text, p.reached("the same"))
-}
-
-// listed counts the members that an event's observer has in that event's state at its time, whatever the cause.
-func listed(all []*suspicion, at event) (count int) {
-	for _, s := range all {
-		inState := false
-		for _, e := range s.events {
-			if e.observer == at.observer && e.at <= at.at && e.kind != testified {
-				inState = e.kind == at.kind
-			}
-		}
-		if inState {
-			count++
-		}
-	}
-	return count
-}
-
-// completions returns the last event of each observer that has one about every subject.
-func completions(bySubject map[node][]event) (last []event) {
-	var all []event
-	for _, events := range bySubject {
-		all = append(all, events...)
-	}
-	slices.SortFunc(all, func(a, b event) int { return cmp.Or(byTime(a, b), cmp.Compare(a.observer, b.observer)) })
-	counts := map[node]int{}
-	for _, e := range all {
-		counts[e.observer]++
-		if counts[e.observer] == len(bySubject) {
-			last = append(last, e)
-		}
-	}
-	return last
-}
-
 // outcome tells how the suspicion ended. Only the nodes that had it can record that.
 func (n *narrator) outcome() {
 	ends := n.s.firsts(refuted, joined, lapsed, left)
@@ -181,14 +110,14 @@ func (n *narrator) outcome() {
 	raised := e.kind == refuted || e.incarnation > n.s.events[0].incarnation
 	switch {
 	case e.kind == left:
-		n.say(e.at, "leave", n.subject+" is known to have left", p.known())
+		n.say(e.at, "leave", n.subject+" is known to have left", n.known(p))
 	case e.kind == lapsed:
 		n.say(e.at, "lapse", n.names[e.observer]+" drops the suspicion", p.reached("alive"))
 	case raised && !restarted:
-		n.say(e.at, "refutation", n.subject+" refutes"+incarnation(" with incarnation %d", e), p.known())
+		n.say(e.at, "refutation", n.subject+" refutes"+incarnation(" with incarnation %d", e), n.known(p))
 		n.lateRefutation(ends)
 	default:
-		n.say(e.at, "return", n.subject+" is back"+incarnation(" with incarnation %d", e), p.known())
+		n.say(e.at, "return", n.subject+" is back"+incarnation(" with incarnation %d", e), n.known(p))
 	}
 }
 
@@ -228,6 +157,15 @@ func (p spread) nodes() string {
 	return fmt.Sprintf("%d of %d", len(p.events), p.of)
 }
 
+// known says how fast news spread, without the wait for a repair.
+func (n *narrator) known(p spread) string {
+	p = n.beforeRepair(n.s, p)
+	if p.afterRepair > 0 {
+		return fmt.Sprintf("%s, %d more after a repair", p.known(), p.afterRepair)
+	}
+	return p.known()
+}
+
 func (p spread) known() string {
 	switch took := p.last() - p.first(); {
 	case len(p.events) == 1:
@@ -242,5 +180,9 @@ func (p spread) known() string {
 }
 
 func (p spread) reached(state string) string {
-	return fmt.Sprintf("%s at %s by %s", state, p.nodes(), moment(p.last()))
+	verb := "see"
+	if len(p.events) == 1 {
+		verb = "sees"
+	}
+	return fmt.Sprintf("%s %s it %s by %s", p.nodes(), verb, state, moment(p.last()))
 }

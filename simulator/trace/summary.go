@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 )
@@ -34,7 +35,7 @@ func Summary(w io.Writer, r io.Reader, node string) (Line, error) {
 	say := func(indent, format string, args ...any) {
 		b.WriteString(indent + oneLine(fmt.Sprintf(format, args...)) + "\n")
 	}
-	b.WriteString(verdictText(verdict))
+	b.WriteString(verdictText(verdict, lines))
 
 	faults, evidence := leadingTo(verdict, lines)
 	if len(faults) > 0 {
@@ -59,17 +60,35 @@ func Summary(w io.Writer, r io.Reader, node string) (Line, error) {
 }
 
 // verdictText says who reached a verdict, and why.
-func verdictText(verdict Line) (text string) {
+func verdictText(verdict Line, lines []Line) (text string) {
 	say := func(format string, args ...any) { text += oneLine(fmt.Sprintf(format, args...)) + "\n" }
 	say("%s declared %s failed at %s.", verdict.Observer, verdict.Subject, clock(verdict.T))
 	if verdict.FalsePositive {
 		say("This is a false positive: %s was running, and the network had a path to it.", verdict.Subject)
 	}
-	say("Reason: %s.", cmp.Or(verdict.Text, "none was recorded"))
+	say("Reason: %s.", reasonText(verdict, lines))
 	if verdict.Timeout != "" {
 		say("The setting %s says how long such a verdict waits.", verdict.Timeout)
 	}
 	return text
+}
+
+// reasonText gives the recorded reason, or for a mass failure the number of members that the observer lost in it.
+func reasonText(verdict Line, lines []Line) string {
+	if verdict.Cause != "mass_failure" {
+		return cmp.Or(verdict.Text, "none was recorded")
+	}
+	lost := map[string]bool{}
+	for _, l := range lines {
+		together := l.Cause == verdict.Cause && math.Abs(l.T-verdict.T) <= aftermath
+		if together && l.Observer == verdict.Observer {
+			lost[l.Subject] = true
+		}
+	}
+	if len(lost) == 1 { // the others returned in time
+		return "one of several members that went silent together"
+	}
+	return fmt.Sprintf("one of %d members that went silent together", len(lost))
 }
 
 // oneLine keeps recorded text from looking like another line.

@@ -1,7 +1,6 @@
 package trace
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -141,6 +140,8 @@ type spread struct {
 	events []event
 	// of adds to those the nodes that could have taken it. It is 0 if that is unknown.
 	of int
+	// afterRepair counts the nodes that beforeRepair has removed from events.
+	afterRepair int
 }
 
 func (p spread) first() float64   { return p.events[0].at }
@@ -171,6 +172,23 @@ func (g *Log) dissemination(s *suspicion) spread {
 	return g.among(s, slices.DeleteFunc(s.firsts(suspected, failed), func(e event) bool {
 		return e != s.events[0] && g.absent(e.observer, s.start(), e.at)
 	}))
+}
+
+// beforeRepair ends a spread at the first repair during it. Later nodes may have waited for that repair, as on the far
+// side of a split, and their time would be the fault's length. The subject's own return opens no path between others.
+func (g *Log) beforeRepair(s *suspicion, p spread) spread {
+	for _, l := range g.actions {
+		if l.T <= p.first() || l.T > p.last() {
+			continue
+		}
+		returns := l.Action == "start" || l.Action == "resume"
+		relayReturns := returns && !slices.Equal(l.Nodes, []string{g.names[s.subject]})
+		if l.Action == "off" || relayReturns {
+			early := slices.IndexFunc(p.events, func(e event) bool { return e.at >= l.T })
+			return spread{events: p.events[:early], of: p.of, afterRepair: len(p.events) - early}
+		}
+	}
+	return p
 }
 
 // ranked orders suspicions by interest: false positives and then other verdicts by their time, and the rest by reach.
@@ -206,14 +224,12 @@ func (g *Log) Result() (oracle.Dissemination, *oracle.Suspicion) {
 		} else if s.refuted {
 			d.Refuted++
 		}
-		if p := g.dissemination(s); p.reachedAll() && p.of > 1 {
+		if p := g.beforeRepair(s, g.dissemination(s)); p.reachedAll() && p.of > 1 {
 			d.Times = append(d.Times, rounded(p.last()-p.first()))
 		}
 	}
-	return d, g.describe(ranked(all)[0], all)
+	return d, g.describe(ranked(all)[0])
 }
 
 // rounded keeps six decimals, as all times of a result do.
 func rounded(v float64) oracle.Number { return oracle.Number(math.Round(v*1e6) / 1e6) }
-
-func byTime(a, b event) int { return cmp.Compare(a.at, b.at) }

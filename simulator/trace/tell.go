@@ -42,9 +42,9 @@ func Tell(w io.Writer, r io.Reader, member string) (string, error) {
 		k := slices.IndexFunc(verdicts, func(l Line) bool {
 			return l.T == e.at && g.node(l.Observer) == e.observer && g.node(l.Subject) == e.subject
 		})
-		b.WriteString(verdictText(verdicts[k]) + "\n")
+		b.WriteString(verdictText(verdicts[k], verdicts) + "\n")
 	}
-	b.WriteString(g.describe(s, all).String())
+	b.WriteString(g.describe(s).String())
 	if g.truncated {
 		b.WriteString("The trace reached its size limit, so later steps and nodes may be missing.\n")
 	}

@@ -48,6 +48,8 @@ type Line struct {
 	FalsePositive bool `json:"false_positive,omitempty"`
 	// Condition is the observer's own, from this line on: connected, degraded, minority or isolated.
 	Condition string `json:"condition,omitempty"`
+	// Cause is that of a verdict, as in the event failed.
+	Cause string `json:"cause,omitempty"`
 	// Timeout names the setting whose time had run out at a verdict.
 	Timeout string `json:"timeout,omitempty"`
 }

@@ -10,8 +10,8 @@ const (
 )
 
 // describe returns the story of a suspicion and the data of its picture.
-func (g *Log) describe(s *suspicion, all []*suspicion) *oracle.Suspicion {
-	d := &oracle.Suspicion{Subject: g.names[s.subject], Steps: g.steps(s, all)}
+func (g *Log) describe(s *suspicion) *oracle.Suspicion {
+	d := &oracle.Suspicion{Subject: g.names[s.subject], Steps: g.steps(s)}
 	if len(g.names) <= maxLanes {
 		d.Views = g.views(s)
 	} else {
@@ -59,7 +59,7 @@ func (s *suspicion) changes(observer node) (changes []oracle.StateChange) {
 }
 
 func (g *Log) shares(s *suspicion) []oracle.SuspicionShare {
-	shares := []oracle.SuspicionShare{g.dissemination(s).curve(states[suspected])}
+	shares := []oracle.SuspicionShare{g.beforeRepair(s, g.dissemination(s)).curve(states[suspected])}
 	for _, kinds := range [][]eventKind{{unreachable}, {failed}, {refuted, joined, lapsed}} {
 		if events := s.firsts(kinds...); len(events) > 0 {
 			shares = append(shares, g.among(s, events).curve(states[kinds[0]]))

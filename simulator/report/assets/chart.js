@@ -11,6 +11,8 @@ const charts = (() => {
     if (!usable.length) { low = axis.log ? 1 : 0; high = axis.log ? 10 : 1; }
     if (axis.percent) { low = 0; high = 1; }
     if (axis.log) {
+      // The lowest line would lie on the other axis, and look like 0.
+      if (from > to) low = 10 ** Math.floor(Math.log10(low / 1.5));
       const log = logScale(low, high, from, to);
       return axis.ticks ? { ...log, ticks: axis.ticks.map((t) => [t, number(t)]) } : log;
     }
@@ -74,6 +76,7 @@ const charts = (() => {
     drawFrame(root, spec, x, spec.lanes ? { ticks: [] } : y, width);
     if (spec.lanes) drawLanes(root, spec.lanes, x, width);
     spec.lines.forEach((line, i) => drawLine(root, line, style(line, i), shapes[i % shapes.length], x, y, width));
+    if (spec.values) spec.lines.forEach((line) => drawValues(root, line, x, y));
     if (spec.x.fit) drawMoments(root, spec.marks || [], x, width);
     else (spec.marks || []).forEach((m, i) => {
       const px = x.place(m.x);
@@ -147,6 +150,14 @@ const charts = (() => {
       dot.setAttribute("stroke", tone);
       dot.setAttribute("stroke-width", 1.5);
       root.append(dot);
+    }
+  }
+
+  // drawValues writes measured values below their points and computed ones above, so that close lines stay legible.
+  function drawValues(root, line, x, y) {
+    for (const [at, value] of line.points) {
+      const py = y.place(value) + (line.reference ? -9 : 17);
+      if (isFinite(py)) root.append(svg("text", { x: x.place(at), y: py, class: "marktext", "text-anchor": "middle" }, value.toFixed(1)));
     }
   }
 
@@ -224,7 +235,7 @@ const charts = (() => {
     const caption = html("figcaption", {}, html("span", {}, spec.title)), place = html("div", {});
     if (axis) {
       const button = html("button", { type: "button" });
-      const name = () => { button.textContent = (axis === "x" ? logX : logY) ? "linear scale" : "log scale"; };
+      const name = () => { button.textContent = (axis === "x" ? logX : logY) ? "use a linear scale" : "use a log scale"; };
       button.addEventListener("click", () => { if (axis === "x") logX = !logX; else logY = !logY; name(); paint(); });
       name();
       caption.append(button);

@@ -126,8 +126,10 @@ const heat = (() => {
         : lane.spans.map(([from, to]) => clock(from) + " to " + clock(to)).join(", ");
       const g = svg("g", { class: "lane", role: "listitem", tabindex: "0", "data-kind": lane.kind, "data-from": lane.spans[0][0], "data-to": lane.spans[lane.spans.length - 1][1], "aria-label": lane.text + ": " + when });
       const tone = kindColor(lane.kind), first = xOf(lane.spans[0][0]);
+      const tint = svg("g", { opacity: .26 }); // as one layer, because overlapping spans would hide the label
+      g.append(tint);
       for (const [from, to] of lane.spans) {
-        g.append(svg("rect", { x: xOf(from), y: i * h + 1, width: Math.max(1.5, xOf(to) - xOf(from)), height: h - 3, rx: 3, fill: tone, "fill-opacity": .26 }));
+        tint.append(svg("rect", { x: xOf(from), y: i * h + 1, width: Math.max(1.5, xOf(to) - xOf(from)), height: h - 3, rx: 3, fill: tone }));
         g.append(svg("rect", { x: xOf(from), y: i * h + 1, width: Math.min(2.5, Math.max(1.5, xOf(to) - xOf(from))), height: h - 3, rx: 1, fill: tone }));
       }
       const beyond = first > gutter + (width - gutter) * .62;

@@ -7,6 +7,10 @@ let drawn = innerWidth;
 addEventListener("resize", () => { if (innerWidth !== drawn) { drawn = innerWidth; tip.hide(); redraw(); } });
 addEventListener("keydown", (e) => { if (e.key === "Escape") tip.hide(); });
 
+// A folded chart has no width to be drawn at.
+for (const fold of document.querySelectorAll("section > details:not([open])")) fold.addEventListener("toggle", redraw);
+document.addEventListener("click", (e) => { if (e.target.closest("a.seed")) document.querySelector("#heat > details")?.setAttribute("open", ""); });
+
 // On paper everything is open and light.
 let before = null;
 addEventListener("beforeprint", () => {

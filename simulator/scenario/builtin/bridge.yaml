@@ -1,5 +1,5 @@
-# Two sides cannot reach each other, but one bridge node reaches both. Indirect probes and gossip go through the
-# bridge, so no node should be declared failed.
+# A partial partition: two sides cannot reach each other, but one bridge node reaches both. Indirect probes and gossip
+# go through the bridge, so no node should be declared failed.
 version: 1
 name: bridge
 description: n1 and n2 cannot reach n4 and n5 for two minutes; n3 reaches all.

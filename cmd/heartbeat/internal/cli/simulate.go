@@ -193,13 +193,33 @@ func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end 
 	s.report.Width = a.reportWidth()
 	command := commandLine(c)
 	s.show = &progress{
-		report.NewProgress(a.stderr, runs, end, newTerminal(a.stderr).cells()),
+		a.newProgress(runs, end),
 		sync.OnceFunc(func() {
 			_ = a.print(fmt.Sprintf("seeds %s: %s\n%s\n", seeds, command, a.stdout.wrap(s.notes))) // the report will fail as well
 		}),
 	}
 	s.opts.Jobs, s.opts.Progress, s.opts.Command = c.Int("jobs"), s.show, command
 	return s, nil
+}
+
+const extraRunsHelp = "If detectors differ, --details and --out add runs with faults that the scenario lacks.\n"
+
+// offerExtra lets a sweep or comparison add its extra runs only for the full report, and says what they are for. runs
+// and end are those of newSimulation.
+func (s *simulation) offerExtra(runs int, end time.Duration) {
+	s.opts.WantExtra = func(extra int, faults string) bool {
+		if !s.report.Details && s.out == "" {
+			s.note("--details also tests these faults: " + faults)
+			return false
+		}
+		s.note("adding " + plural(extra, "extra run") + " with these faults: " + faults)
+		s.show.Progress = s.app.newProgress(runs+extra, end)
+		return true
+	}
+}
+
+func (a *app) newProgress(runs int, end time.Duration) *report.Progress {
+	return report.NewProgress(a.stderr, runs, end, newTerminal(a.stderr).cells())
 }
 
 // utf8Locale reports whether the locale's character set is UTF-8.

@@ -21,7 +21,9 @@ func (a *app) simulateCompareCmd() *cli.Command {
 			"(heartbeat without partition healing or digests) and heartbeat (all defaults). An arm\n" +
 			"can also be another scenario; if it has the same steps, each seed produces the same\n" +
 			"crashes. Use at least 12 seeds, because with few seeds only very large differences\n" +
-			"are statistically significant. The exit code is 0 if all runs finished.",
+			"are statistically significant.\n" +
+			extraRunsHelp +
+			"The exit code is 0 if all runs finished.",
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "arm",
 				Usage: "an `ARM` to compare, given as LABEL:KEY=VALUE,KEY=VALUE, a preset or another scenario (repeatable)"},
@@ -59,6 +61,7 @@ func (a *app) simulateCompare(c *cli.Context) error {
 	if engines != nil {
 		comparison, err = simulator.CompareEngines(c.Context, e, engines, s.opts)
 	} else {
+		s.offerExtra(len(arms)*seeds.Len(), e.Scenario.End())
 		comparison, err = simulator.Compare(c.Context, e, arms, s.opts)
 	}
 	if err = s.finish(err); comparison == nil {

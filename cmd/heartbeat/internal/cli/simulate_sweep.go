@@ -17,6 +17,7 @@ func (a *app) simulateSweepCmd() *cli.Command {
 			"chance against the first, as in compare. The arms of compare can be the second\n" +
 			"parameter: --arm memberlist runs upstream memberlist beside the unmodified scenario,\n" +
 			"whereas detector=memberlist is a heartbeat node that leaves detection to memberlist.\n" +
+			extraRunsHelp +
 			"Expectations do not affect the exit code, which is 0 if all runs finished.",
 		Flags: append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "vary",
@@ -59,6 +60,7 @@ func (a *app) simulateSweep(c *cli.Context) error {
 		return err
 	}
 	s.note(applied)
+	s.offerExtra(points*seeds.Len(), e.Scenario.End())
 	sweep, err := simulator.Sweep(c.Context, e, params, s.opts)
 	if err = s.finish(err); sweep == nil {
 		return cannotRun(err)
