@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"heartbeat/simulator/oracle"
 )
 
 func read(t *testing.T, path string) string {
@@ -47,11 +49,14 @@ func TestWriteReplacesOnlyItsFigure(t *testing.T) {
 
 func TestEveryPartHasItsPlace(t *testing.T) {
 	for _, p := range parts {
+		if p.name == "spread" { // only the README has it
+			continue
+		}
 		if _, err := rewrite(t, read(t, "../../"+measurements), p.name); err != nil {
 			t.Error(err)
 		}
 	}
-	for _, name := range []string{"detection", "load"} {
+	for _, name := range []string{"detection", "load", "spread"} {
 		if _, err := rewrite(t, read(t, "../../"+readme), name); err != nil {
 			t.Error(err)
 		}
@@ -69,5 +74,12 @@ func TestReadmeCopiesTheComparison(t *testing.T) {
 	}
 	if _, err := evidence(strings.ReplaceAll(table, "A process is killed", "Renamed")); err == nil {
 		t.Error("a missing row was accepted")
+	}
+}
+
+func TestSpreadIsDrawnFromTheAccusation(t *testing.T) {
+	got := drawSpread([][2]oracle.Number{{6, 0}, {6.25, 0.5}, {6.375, 1}})
+	if !strings.Contains(got, "H60.0V220.0H422.5V130.0H603.8V40.0") || !strings.Contains(got, ">400<") {
+		t.Error(got)
 	}
 }

@@ -26,6 +26,7 @@ var parts = []part{
 	{"topologies", topologies},
 	{"load", idleLoad},
 	{"third", lostThird},
+	{"spread", spread},
 }
 
 func main() {

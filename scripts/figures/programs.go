@@ -38,10 +38,15 @@ func (p programs) script(name string, args ...string) (string, error) {
 	return p.output(name, append(args, "-simulator", p.simulator(), "-out", filepath.Join(p.out, name))...)
 }
 
-// scenario runs a file of scripts/scenarios as "heartbeat simulate run" does, but spends no runs on advice if an
-// expectation fails. It refuses a result that is incomplete or would not repeat.
+// scenario runs a file of scripts/scenarios.
 func (p programs) scenario(name, seeds string, settings ...string) (*result.Result, error) {
-	e, err := simulator.Load("scripts/scenarios/"+name+".yaml", append(settings, "seeds="+seeds))
+	return p.simulate("scripts/scenarios/"+name+".yaml", seeds, settings...)
+}
+
+// simulate runs a scenario as "heartbeat simulate run" does, but spends no runs on advice if an expectation fails.
+// It refuses a result that is incomplete or would not repeat.
+func (p programs) simulate(name, seeds string, settings ...string) (*result.Result, error) {
+	e, err := simulator.Load(name, append(settings, "seeds="+seeds))
 	if err != nil {
 		return nil, err
 	}

@@ -95,8 +95,8 @@ func falsePositives(r *result.Result) (n int) {
 }
 
 func capacity(p programs) ([]figure, error) {
-	text := header(1, "Limit", "heartbeat: runs that recover", "Wrong verdicts",
-		"memberlist: runs that recover", "Wrong verdicts")
+	text := header(1, "Limit", "heartbeat: runs that recover", "Wrong verdicts", "Needless withdrawals",
+		"memberlist: runs that recover", "Wrong verdicts", "Needless withdrawals")
 	for _, limit := range []string{"cpu=0.5%", "cpu=0.4%", "cpu=0.32%", "uplink=400kbit"} {
 		cells := []string{"`" + limit + "`"}
 		for _, settings := range [][]string{{limit}, {limit, "detector=upstream"}} {
@@ -104,14 +104,15 @@ func capacity(p programs) ([]figure, error) {
 			if err != nil {
 				return nil, err
 			}
-			var recovered, verdicts int
+			var recovered, verdicts, withdrawals int
 			for _, run := range r.Runs {
 				if run.Load.FinalPackets <= 2*run.Load.IdlePackets {
 					recovered++
 				}
 				verdicts += run.Verdicts.Sum() // no node stops, so every verdict is wrong
+				withdrawals += run.Withdrawals.Needless
 			}
-			cells = append(cells, fmt.Sprintf("%d of %d", recovered, len(r.Runs)), fmt.Sprint(verdicts))
+			cells = append(cells, fmt.Sprintf("%d of %d", recovered, len(r.Runs)), fmt.Sprint(verdicts), fmt.Sprint(withdrawals))
 		}
 		text += row(cells...)
 	}
