@@ -169,8 +169,10 @@ func (c *mixedCluster) addState(a *agent) {
 	c.run(a, "drain drained"+n)
 	c.run(a, "beat backup"+n+" --every 1h --tag n="+n)
 	c.run(a, "announce deploy"+n+" release-"+n)
-	for range 2 { // the other version must keep the epoch of the last open
-		c.run(a, "sessions open client"+n+" --ttl 1h --note cart"+n)
+	open := "sessions open client" + n + " --ttl 1h --note cart" + n
+	c.run(a, open)
+	if a.binary == program { // the old version must keep the epoch of a repeated open
+		c.run(a, open)
 	}
 	s, err := a.client.FindSession(c.t.Context(), "client"+n)
 	if err != nil || s.Node != a.name || s.Note != "cart"+n {
