@@ -120,3 +120,34 @@ func TestChangedTagAtMostDoublesTheCostOfHealing(t *testing.T) {
 		}
 	}
 }
+
+// The survivors have just changed their tags and lose each other briefly, so they withhold their marks at first.
+func TestZoneDiesAfterManyTagChanges(t *testing.T) {
+	testtier.System(t)
+	const size, survivors = 45, 30
+	for seed := range uint64(20) {
+		gossiptest.Run(t, seed+1, func(t *testing.T, net *gossiptest.Network) {
+			f := newFleet(t, net, 0, nil)
+			var hosts []*gossiptest.Host
+			for i := range size {
+				f.nodes = append(f.nodes, f.start(fmt.Sprint("n", i+1), hostAddr(i), false))
+				hosts = append(hosts, f.host(i))
+			}
+			if err := gossip.Converge(t.Context(), f.nodes); err != nil {
+				t.Fatal(err)
+			}
+			net.SetLoss(0.005)
+			time.Sleep(42 * time.Second)
+			for _, n := range f.nodes[:survivors] {
+				go func() { _, _ = n.UpdateTags(t.Context(), map[string]string{"v": "new"}, nil) }() // the cut may fail it
+			}
+			time.Sleep(3 * time.Second)
+			for _, host := range hosts[survivors:] {
+				host.PowerOff()
+			}
+			net.Partition(hosts[:survivors/2]...)
+			time.AfterFunc(3*time.Second, net.Heal)
+			f.awaitFailed(f.nodes[:survivors], size-survivors, 45*time.Second)
+		})
+	}
+}

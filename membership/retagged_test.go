@@ -79,3 +79,28 @@ func TestNewcomerWithholdsAllMarksFromTheOtherSide(t *testing.T) {
 		t.Errorf("%d marks are withheld, want %d", got, z.members)
 	}
 }
+
+func TestMissingMarkIsNoCut(t *testing.T) {
+	for mark, want := range map[roll.Mark]int{roll.Unknown: 0, roll.Present: 0, roll.Silent: 1} {
+		z := retagInSplit(t, "n30")
+		z.pass(time.Millisecond)
+		z.step(Updated{Name: "n31", Tags: map[string]string{"role": "primary"}, Life: 1, Rolls: true})
+		o := z.core.rounds.open
+		o.previous = &round{sheet: newSheet(z.core.rounds.latest-1, o.roster), roster: o.roster}
+		o.previous.sheet.Raise(o.index(z.core.table.peek("n40")), mark)
+		if got := len(z.core.withheldFrom("n40")); got != want {
+			t.Errorf("%d marks are withheld from a peer whose last mark was %v, want %d", got, mark, want)
+		}
+	}
+}
+
+// A cut begins some seconds before its first accusation.
+func TestChangeJustBeforeTheFirstAccusationIsWithheld(t *testing.T) {
+	for before, want := range map[time.Duration]int{2 * time.Second: 1, 20 * time.Second: 0} {
+		z := retagInSplit(t, "n30")
+		z.core.table.peek("n30").past.changed = z.core.table.peek("n1").past.fellAt - before
+		if got := len(z.core.withheldFrom("n1")); got != want {
+			t.Errorf("%d marks are withheld for a change %v before the accusation, want %d", got, before, want)
+		}
+	}
+}
