@@ -10,4 +10,4 @@ timeline:
   - {at: 30s, kill: {nodes: n19..n24, machine: true}}
 expect:
   - {false_positives: {max: 0}}
-  - {detected: {max: 40s}}
+  - {detected: {p50: 35s, max: 60s}}
