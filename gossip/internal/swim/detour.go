@@ -3,8 +3,11 @@ package swim
 import (
 	"context"
 	"slices"
+	"sync"
+	"time"
 
 	"heartbeat/gossip/internal/base/budget"
+	"heartbeat/gossip/internal/base/random"
 	"heartbeat/membership"
 )
 
@@ -32,6 +35,38 @@ func (d *Detector) DetourToSuccessor(informed []membership.Target, message []byt
 			d.Detour(budget.Evidence, []membership.Target{next}, message)
 		}
 	})
+}
+
+// noteReturn follows the return of a member that was unreachable or failed. It does not block.
+func (d *Detector) noteReturn() {
+	if !d.cfg.CarryInAcks && d.cfg.Verdicts != nil && d.prober.UsesTCP() {
+		d.returns.WakeUp()
+	}
+}
+
+// spreadReturns passes returns on as a quorum is passed on: the successor makes sure that they reach everybody, and a
+// random member that this takes few hops. memberlist reads no refutation from a stream, so they travel in state
+// exchanges. One exchange carries all returns so far.
+func (d *Detector) spreadReturns(ctx context.Context) (time.Duration, bool) {
+	var to []membership.Target
+	if next, needed := d.prober.SuccessorWithoutUDP(); needed {
+		to = append(to, next)
+	}
+	others := slices.DeleteFunc(d.Others(), func(m membership.Member) bool { return m.State != membership.Alive })
+	for _, m := range random.Some(others, 1) {
+		if d.prober.NeedsTCP(m.Name) {
+			to = append(to, membership.Target{Name: m.Name, Addr: m.Addr})
+		}
+	}
+	d.AwaitRound()
+	var exchanges sync.WaitGroup
+	for _, t := range slices.Compact(to) {
+		if d.Understands(t.Addr) && d.scheduler.Wait(ctx, budget.Evidence, d.exchangeCost()) {
+			exchanges.Go(func() { _ = d.Exchange(t.Addr) }) // like a lost packet
+		}
+	}
+	exchanges.Wait()
+	return 0, true
 }
 
 // summon sends an accusation. One for the suspect itself takes the path on which that answers (rule 5).

@@ -33,6 +33,9 @@ func (d *Detector) apply(effect membership.Effect) {
 		if m.State == membership.Alive {
 			d.outbox.Withdraw(m.Name)
 		}
+		if m.State == membership.Alive && e.Change.Before == membership.Failed {
+			d.noteReturn()
+		}
 		if m.State != membership.Suspect {
 			d.endInquiry(m.Name)
 		}
@@ -44,6 +47,9 @@ func (d *Detector) apply(effect membership.Effect) {
 	case membership.Reachability:
 		if !e.Member.Unreachable || d.health.Level() < health.Busy { // in a mass failure, no quorum replaces memberlist's gossip
 			d.tap.Settle(e.Member)
+		}
+		if e.Member.State == membership.Alive {
+			d.noteReturn()
 		}
 		if d.cfg.VerifyNames {
 			d.doubt(e.Member)
@@ -81,6 +87,7 @@ func (d *Detector) apply(effect membership.Effect) {
 			d.hooks.OnRoute()
 		}
 	case membership.ProbationBegan:
+		d.noteReturn()
 		d.Go(func(context.Context) { d.logProbation(e) })
 	case membership.Listen:
 		if at := d.tap.LastHeard(e.Subject.Name, e.Subject.Addr); !at.IsZero() {

@@ -54,9 +54,12 @@ func (e *Prober) NeedsTCP(member string) bool {
 	return e.routes.isTCPOnly(member) || e.routes.countTCPOnly(tcpMemory*e.cfg.ProbeInterval) >= manyWithoutUDP
 }
 
+// UsesTCP reports whether some member has lately answered only by TCP. It does not block.
+func (e *Prober) UsesTCP() bool { return e.routes.countTCPOnly(tcpMemory*e.cfg.ProbeInterval) > 0 }
+
 // SuccessorWithoutUDP returns this node's successor in the ring if that needs TCP. No other node may know that it does.
 func (e *Prober) SuccessorWithoutUDP() (membership.Target, bool) {
-	if e.routes.countTCPOnly(tcpMemory*e.cfg.ProbeInterval) == 0 {
+	if !e.UsesTCP() {
 		return membership.Target{}, false
 	}
 	next, found := Successor(e.cfg.Name, e.node.View().All())
