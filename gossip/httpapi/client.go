@@ -280,6 +280,14 @@ func (c *Client) checkStatus(resp *http.Response) error {
 	if mediaType(resp.Header) == typeProblem && json.Unmarshal(data, &p) == nil && p.Title != "" {
 		return &APIError{Status: resp.StatusCode, Type: p.Type, Title: p.Title, Detail: p.Detail, Hint: p.Hint, Failed: p.Failed}
 	}
+	if bytes.Contains(data, []byte("HTTP request to an HTTPS server")) { // from net/http, before any handler
+		return &APIError{
+			Status: resp.StatusCode,
+			Title:  strings.ToLower(http.StatusText(resp.StatusCode)),
+			Detail: "the server at " + c.address + " requires HTTPS",
+			Hint:   "begin the address with https://, or pass the CA of its certificate with --tls-ca FILE",
+		}
+	}
 	return &APIError{
 		Status: resp.StatusCode,
 		Title:  strings.ToLower(http.StatusText(resp.StatusCode)),

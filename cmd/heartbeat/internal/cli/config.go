@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -142,9 +143,13 @@ func splitPorts(flags []config.Flag) (split []config.Flag, err error) {
 	for _, f := range flags {
 		key := portSettings[f.Name]
 		host, port, err := net.SplitHostPort(f.Value)
-		if key == "" || err != nil || isInterface(f.Value) {
+		if key == "" || err != nil {
 			split = append(split, f)
 			continue
+		}
+		if isAddressLabel(host, port) {
+			return nil, usagef("%s %s looks like an address label: give that IP address, which `ip address` shows; "+
+				"for a port, set %s", f.Name, f.Value, key)
 		}
 		for _, other := range flags {
 			if other.Key == key && other.Value != port {
@@ -159,8 +164,12 @@ func splitPorts(flags []config.Flag) (split []config.Flag, err error) {
 	return split, nil
 }
 
-// isInterface recognizes a name such as eth0:1.
-func isInterface(name string) bool {
+// isAddressLabel tells a label such as eth0:1 from an interface with a port, such as eth0:7946.
+func isAddressLabel(name, suffix string) bool {
+	const firstUnprivilegedPort = 1024
+	if port, _ := strconv.Atoi(suffix); port >= firstUnprivilegedPort {
+		return false
+	}
 	_, err := net.InterfaceByName(name)
 	return err == nil
 }

@@ -21,7 +21,7 @@ import (
 func explain(ctx context.Context, api *httpapi.Client, err error) error {
 	var refused *httpapi.APIError
 	var untrusted *tls.CertificateVerificationError
-	var alert tls.AlertError
+	var alert *net.OpError
 	switch {
 	case err == nil || ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
 		return err
@@ -30,8 +30,8 @@ func explain(ctx context.Context, api *httpapi.Client, err error) error {
 	case errors.As(err, &untrusted):
 		return &failure{code: exitUnauthorised, err: fmt.Errorf("the certificate of the agent at %s is not trusted: %w", api.Address(), untrusted.Err),
 			hint: "pass its CA with --tls-ca FILE"}
-	case errors.As(err, &alert):
-		return &failure{code: exitUnauthorised, err: fmt.Errorf("the agent at %s does not accept the client certificate (%w)", api.Address(), alert),
+	case errors.As(err, &alert) && alert.Op == "remote error": // crypto/tls returns an AlertError only for QUIC
+		return &failure{code: exitUnauthorised, err: fmt.Errorf("the agent at %s does not accept the client certificate (%w)", api.Address(), alert.Err),
 			hint: "pass one that it accepts with --tls-cert FILE and --tls-key FILE"}
 	case errors.Is(err, httpapi.ErrStreamEnded):
 		// The agent also ends the streams of a caller whose access is revoked.
