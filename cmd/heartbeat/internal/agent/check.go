@@ -49,9 +49,26 @@ func missingServicesDir(s *config.Settings, files services.Files) error {
 	return s.Blame("services.dir", fmt.Errorf("%s does not exist, so no service files are loaded: create it, or correct the path", files.Missing))
 }
 
-// checkDataDir accepts a directory that is missing if the agent or its unit can create it.
+// CheckNewDataDir reports why this process could not create a data_dir that is missing. That does not make the settings
+// invalid, because a package, a unit or a volume may provide the directory.
+func CheckNewDataDir(s *config.Settings) error {
+	if s.DataDir == "" || !isMissing(s.DataDir) {
+		return nil
+	}
+	if err := probeDataDir(filepath.Clean(s.DataDir)); err != nil {
+		return s.Blame("data_dir", dataDirError(s.DataDir, err))
+	}
+	return nil
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// checkDataDir tests a directory that exists.
 func checkDataDir(s *config.Settings) error {
-	if s.DataDir == "" {
+	if s.DataDir == "" || isMissing(s.DataDir) {
 		return nil
 	}
 	if err := probeDataDir(filepath.Clean(s.DataDir)); err != nil {

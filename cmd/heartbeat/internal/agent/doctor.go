@@ -33,10 +33,12 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 	cfg.Name = NodeName(s)
 	first := gossip.Finding{Check: CheckConfig, Result: gossip.FindingOK, Message: "the settings and the files that they name are valid"}
 	_, err := Check(s)
+	dirErr := CheckNewDataDir(s) // a check as root would only hide it
+	err = config.Join(err, dirErr)
 	if err != nil {
 		first.Result, first.Message = gossip.FindingProblem, strings.ReplaceAll(err.Error(), "\n", "; ")
 		first.Fix = "correct that"
-		if os.Geteuid() > 0 && strings.Contains(first.Message, syscall.EACCES.Error()) && !cannotCreateDataDir(s) {
+		if os.Geteuid() > 0 && strings.Contains(first.Message, syscall.EACCES.Error()) && dirErr == nil {
 			first.Fix = "run `sudo heartbeat doctor`; do not change the permissions of the keyring or of tokens"
 		}
 	}
@@ -71,12 +73,6 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 		return skip("nothing can be tested: "+oneLine(err), "")
 	}
 	return append(findings, network...), nil
-}
-
-// cannotCreateDataDir reports a problem that a check as root would only hide.
-func cannotCreateDataDir(s *config.Settings) bool {
-	_, err := os.Stat(s.DataDir)
-	return os.IsNotExist(err) && checkDataDir(s) != nil
 }
 
 // adopt fills in what the running agent was started with, where the settings have only a default.

@@ -118,6 +118,9 @@ func (a *app) checkAgent(file string) error {
 		return err
 	}
 	a.noteSettings(settings)
+	if err := agent.CheckNewDataDir(settings); err != nil {
+		a.note("an agent could not start here as this user: %s", clean(err.Error()))
+	}
 	files, err := agent.Check(settings)
 	for _, note := range files.Notes {
 		a.note("%s", clean(note.String()))
