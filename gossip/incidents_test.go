@@ -10,6 +10,30 @@ import (
 	"heartbeat/simulator/fabric"
 )
 
+func TestOutageBesideAnOldFailureHasItsOwnEvents(t *testing.T) {
+	inFilteredCluster(t, "one is killed, and another cut off", 5, nil, func(t *testing.T, c *filtered) {
+		w := c.nodes[0].Watch(0).Include(EventIncident)
+		c.endpoints[4].Kill()
+		c.nodes[4].Close()
+		time.Sleep(time.Minute)
+		c.filter(func(from, to int, _ fabric.Proto) fabric.Link { return fabric.Link{Cut: from == 3 || to == 3} })
+		time.Sleep(time.Minute)
+		c.filter(func(int, int, fabric.Proto) fabric.Link { return fabric.Link{} })
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var got []string
+		for ev, err := w.Next(ctx); err == nil; ev, err = w.Next(ctx) {
+			if ev.Detail != nil {
+				got = append(got, ev.Detail.Fields["state"]+" "+ev.Detail.Fields["from"])
+			}
+		}
+		if want := []string{"started n5", "started n4", "ended n4"}; !slices.Equal(got, want) {
+			t.Errorf("got the events %q, want %q", got, want)
+		}
+	})
+}
+
 // A node that has just restarted lists nobody as failed. That must not count as the return of the lost members.
 func TestRestartDoesNotEndAnIncident(t *testing.T) {
 	states := func(n *Node, watchFor time.Duration) (states []string) {

@@ -136,10 +136,11 @@ func unfinishedRotation(result rotation.Result) *problem {
 		if m.Seed {
 			hint = "every responding member is new, so the rest of the cluster may be out of reach; start or reconnect the " +
 				"seeds, then run `heartbeat keys rotate` to resume; remove one that is gone for good from cluster.seeds and " +
-				"reload that agent, or skip them with --force"
+				"reload that agent, or skip them with --force, which locks them out until they get the new keyring"
 		} else if m.Down {
 			hint = "start the members that are down, then run `heartbeat keys rotate` on any node to resume; " +
-				"remove one that is gone for good with `heartbeat force-leave --prune NAME`, or skip them with --force"
+				"remove one that is gone for good with `heartbeat force-leave --prune NAME`, or skip them with --force, " +
+				"which locks them out until they get the new keyring"
 		}
 	}
 	if more := len(result.Blocked) - shown; more > 0 {

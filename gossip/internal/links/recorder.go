@@ -34,6 +34,7 @@ type recorder struct {
 	deaf      int       // how many of them are known to be deaf
 	unsettled time.Time // when they began to differ from failures; zero if they do not
 	changed   time.Time
+	outages   incident.Outages
 	failures  []incident.Brief
 }
 
@@ -100,6 +101,9 @@ func (m *Monitor) recordIncidents(now time.Time) {
 	changes := r.history.Update(slices.Concat(n.briefs, r.failures), asOf, now)
 	r.mu.Unlock()
 	for _, c := range changes {
+		if c.State == incident.Ended && r.outages.Dropped(c.Brief) {
+			c.Message += fmt.Sprintf(" (not repaired: only the latest %d outages are followed)", incident.MaxOutages)
+		}
 		m.host.Emit(incidentEvent(m.host.Name(), c, now))
 		if state := link.StateOf(c.Kind); c.State == incident.Ended && state.Problem() {
 			m.recheckGroup(state)
@@ -129,12 +133,13 @@ func (m *Monitor) followFailures(view *membership.View, deaf []string, now time.
 		return
 	}
 	members := membersOf(view, func(member membership.Member) incident.Member {
-		// Silent stays unset. It singles out the latest failure, whose episode would then end with the next one.
-		late := isCutOff(view) && m.isSilent(member)
-		return incident.Member{Lost: hasFailed(member), Late: late, Heard: slices.Contains(deaf, member.Name)}
+		state := incident.Member{Lost: hasFailed(member), Heard: slices.Contains(deaf, member.Name)}
+		state.Silent = state.Lost && m.isSilent(member)
+		state.Late = state.Silent && isCutOff(view)
+		return state
 	})
 	r.failures, r.unsettled = nil, time.Time{}
-	for _, i := range incident.Explain(members, incident.Conclusion{}) {
+	for _, i := range r.outages.Update(members) {
 		for _, name := range i.Lost {
 			if since, known := m.absent.onset[name]; known && since.Before(i.Since) {
 				i.Since = since

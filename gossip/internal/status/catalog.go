@@ -21,7 +21,8 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 	"member_churn": {Severity: component.Advice,
 		Message: "new members keep joining and failing; set node.ephemeral on those that do not return under their names"},
 	"member_missing": {Severity: component.Unknown, Subject: "member",
-		Message: "member $member has not been seen since $nodes restarted; start it, unless it is gone for good",
+		Message: "member $member has not been seen since $nodes restarted, and may still be running; " +
+			"start or reconnect it, unless you know that it is gone for good",
 		Command: "heartbeat force-leave $member", RunOn: "$node"},
 	"partitioned": {Severity: component.Critical, PerNode: true,
 		Message: "too many members are unreachable from $nodes, so the rest of this view may be wrong",

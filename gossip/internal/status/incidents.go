@@ -40,9 +40,6 @@ func (s *Survey) Explained(incidents []incident.Incident) []Finding {
 			continue
 		}
 		f.Message = i.Message
-		if i.Scattered && len(incidents) == 1 { // otherwise the command could also remove the members beyond a cut
-			f.Command = "heartbeat force-leave --state failed"
-		}
 		grouped = append(grouped, f)
 	}
 	findings := append(grouped, s.shorten(rest)...)

@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"context"
 	"errors"
+	"fmt"
 
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/membership"
 )
 
 func (a *app) forceLeaveCmd() *cli.Command {
@@ -13,12 +16,14 @@ func (a *app) forceLeaveCmd() *cli.Command {
 		Name: "force-leave", Category: categoryAsk,
 		Usage:     "mark failed members as left, in the whole cluster",
 		ArgsUsage: "[NAME...]",
-		Description: "Use it for hosts that will not come back, so that the other members stop trying to\n" +
-			"reach them. A node that is still running rejoins by itself.\n\n" +
+		Description: "Use it only for hosts that you know are gone for good. The other members then stop trying to\n" +
+			"reach them, and no longer count them toward the majority. A failed member may be running\n" +
+			"beyond a partition. Forcing it out can give both sides a majority, so that each releases\n" +
+			"the other's sessions. On a node without a majority, the command warns and proceeds.\n\n" +
 			"In a NAME, * matches any characters and ? matches one. Patterns, --state and --older-than\n" +
-			"select failed members, and with --prune also those that left. They never select a running\n" +
-			"member, and selecting none is not an error. Members that the agent has waited for since a\n" +
-			"stop count as failed.",
+			"select the members that this agent lists as failed, and with --prune also those that left.\n" +
+			"Selecting none is not an error. Members that the agent has waited for since a stop count\n" +
+			"as failed.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "prune", Usage: "also remove them from the member list"},
 			&cli.StringFlag{Name: "state", Usage: "only members in this `STATE`: failed, or with --prune left"},
@@ -31,6 +36,9 @@ func (a *app) forceLeaveCmd() *cli.Command {
 				return a.forceLeaveMany(c, api)
 			}
 			name, prune := c.Args().First(), c.Bool("prune")
+			if err := a.warnWithoutMajority(c.Context, api); err != nil {
+				return err
+			}
 			if err := api.ForceLeave(c.Context, name, prune); err != nil {
 				return noSuchMember(c.Context, api, name, err)
 			}
@@ -47,4 +55,33 @@ func (a *app) forceLeaveCmd() *cli.Command {
 			return a.print(clean(name) + said + "\n")
 		}),
 	}
+}
+
+// warnWithoutMajority must precede the removals, which can give the node a majority.
+func (a *app) warnWithoutMajority(ctx context.Context, api *httpapi.Client) error {
+	view, err := api.Members(ctx, httpapi.Filter{})
+	if err != nil || reachesMostMembers(view) {
+		return err
+	}
+	fmt.Fprintf(a.stderr, "warning: %s does not reach a majority of its members, so the others may be running beyond a "+
+		"partition. Force out only hosts that are gone for good, or this side may release live sessions.\n", clean(view.Node))
+	return nil
+}
+
+// reachesMostMembers is also false for half of a cluster, whose condition is connected.
+func reachesMostMembers(view *httpapi.Members) bool {
+	if view.Condition == membership.Minority.String() || view.Condition == membership.Isolated.String() {
+		return false
+	}
+	reached, lost := 0, 0
+	for _, m := range view.Members {
+		switch {
+		case m.State == membership.Left.String(), (membership.Member{Tags: m.Tags}).Ephemeral():
+		case m.State == membership.Alive.String(), m.Probation:
+			reached++
+		default:
+			lost++
+		}
+	}
+	return lost == 0 || reached > lost
 }

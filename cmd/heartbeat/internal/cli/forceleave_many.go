@@ -112,6 +112,11 @@ func (a *app) forceLeaveMany(c *cli.Context, api *httpapi.Client) error {
 	if err != nil {
 		return err
 	}
+	if len(names) > 0 {
+		if err := a.warnWithoutMajority(c.Context, api); err != nil {
+			return err
+		}
+	}
 	outcome := "marked as left"
 	if c.Bool("prune") {
 		outcome = "removed from the member list"

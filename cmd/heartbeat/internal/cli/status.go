@@ -57,20 +57,11 @@ func statusText(term *terminal, s *httpapi.Status) string {
 	title := fmt.Sprintf("%s: %s", clean(cmp.Or(s.Cluster, "cluster")), clean(s.Summary))
 	fmt.Fprintf(&b, "%s (asked %s)\n\n", term.style(styleHeader, title), clean(s.Node))
 	shown := make(map[string]int)
-	previous := ""
 	for i, p := range s.Problems {
 		if shown[p.Code]++; shown[p.Code] <= shownPerCode {
-			where := ""
-			if p.RunOn != "" && p.RunOn != s.Node {
-				where = " on " + clean(p.RunOn)
-			}
-			reference := headlineReference(s, p)
-			if reference == "" || reference != previous {
-				writeProblem(&b, term, clean(p.Severity), cmp.Or(reference, clean(p.Message)))
-			}
-			previous = reference
-			if p.Command != "" {
-				fmt.Fprintf(&b, "%*snext%s: %s\n", severityWidth, "", where, clean(p.Command)) // unwrapped, for pasting
+			writeProblem(&b, term, clean(p.Severity), clean(p.Message))
+			if p.Command != "" { // unwrapped, for pasting
+				fmt.Fprintf(&b, "%*s%s: %s\n", severityWidth, "", commandLabel(s, p), clean(p.Command))
 			}
 		} else if i+1 == len(s.Problems) || s.Problems[i+1].Code != p.Code {
 			more := fmt.Sprintf("%d more like this; --format json lists all", shown[p.Code]-shownPerCode)
@@ -88,20 +79,16 @@ func statusText(term *terminal, s *httpapi.Status) string {
 	return b.String()
 }
 
-// headlineReference returns the words that stand for a problem that the headline has described, or "".
-func headlineReference(s *httpapi.Status, p httpapi.StatusProblem) string {
-	singleFailure := p.Code == "member_failed" && p.Args["similar"] == "" && slices.Contains(p.Nodes, s.Node)
-	for n, i := range s.Incidents {
-		covers := singleFailure && i.Kind == "failed" && slices.Contains(i.From, p.Subject)
-		switch {
-		case !strings.Contains(s.Headline, i.Message), p.Message != i.Message && !covers:
-		case len(s.Incidents) == 1:
-			return "the incident above"
-		default:
-			return fmt.Sprintf("incident %d above", n+1)
-		}
+// commandLabel says where a problem's command runs, and what the operator must know first.
+func commandLabel(s *httpapi.Status, p httpapi.StatusProblem) string {
+	label := "next"
+	if p.RunOn != "" && p.RunOn != s.Node {
+		label += " on " + clean(p.RunOn)
 	}
-	return ""
+	if p.Code == "member_missing" {
+		label += ", only if you know that " + clean(p.Subject) + " is gone for good"
+	}
+	return label
 }
 
 const severityWidth = len("critical  ")

@@ -7,7 +7,7 @@ import "strings"
 const (
 	listHint   = "`heartbeat members` lists the members"
 	joinHint   = "`heartbeat join SEED` joins a running agent to a cluster, and `heartbeat agent --join SEED` a new one"
-	removeHint = "`heartbeat force-leave NAME` marks a failed member as left"
+	removeHint = "`heartbeat force-leave NAME` marks a failed member as left; use it only if its host is gone for good"
 	detailHint = "`heartbeat info NAME` shows a member's details"
 	healHint   = "`heartbeat fault clear` heals all injected faults"
 	faultsHint = "`heartbeat fault list` lists the injected faults"
@@ -152,13 +152,15 @@ var flagSuggestions = map[string]map[string]string{
 		"q quiet names":                              "use --format names",
 		"f follow":                                   "--watch follows the changes, and --format selects the output",
 	}),
-	"info":        byWord(map[string]string{"node name": detailHint}),
-	"leave":       byWord(map[string]string{"force f node name": removeHint}),
-	"force-leave": byWord(map[string]string{"node name": removeHint, "all": "use --state failed"}),
-	"events":      {"f": followsHint},
-	"monitor":     byWord(map[string]string{"f follow": followsHint}),
-	"status":      byWord(map[string]string{"w watch": suggestions["gui"]}),
-	"partitions":  byWord(map[string]string{"w watch": suggestions["gui"]}),
+	"info":  byWord(map[string]string{"node name": detailHint}),
+	"leave": byWord(map[string]string{"force f node name": removeHint}),
+	"force-leave": byWord(map[string]string{
+		"node name": removeHint, "all": "use --state failed, but only if all failed hosts are gone for good",
+	}),
+	"events":     {"f": followsHint},
+	"monitor":    byWord(map[string]string{"f follow": followsHint}),
+	"status":     byWord(map[string]string{"w watch": suggestions["gui"]}),
+	"partitions": byWord(map[string]string{"w watch": suggestions["gui"]}),
 	"fault partition": byWord(map[string]string{
 		"from to node nodes group groups between": groupsHint,
 		"t time timeout ttl":                      "use --for DURATION",

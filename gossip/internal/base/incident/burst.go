@@ -7,7 +7,7 @@ import (
 
 // A cluster that has run for a day lists many failures that have nothing to do with each other. Taken together, they
 // look like a lost subnet or a cut. So the failures are split into bursts by their times, and only a burst that stands
-// out from the others is an incident of its own. TestOldFailures has the cases.
+// out from the others has a sentence of its own in a status. TestOldFailures has the cases.
 
 const (
 	// together is how long the failures from one fault may take. A longer series is split at ever shorter gaps, down to
@@ -22,6 +22,8 @@ const (
 
 // burst is a series of lost members, latest first.
 type burst []Member
+
+func latestFirst(a, b Member) int { return b.Since.Compare(a.Since) }
 
 func (b burst) began() time.Time { return b[len(b)-1].Since }
 
@@ -39,7 +41,7 @@ func (m Member) joinedAfter(t time.Time) bool {
 
 // bursts groups the members that were lost together, latest first.
 func bursts(lost []Member) []burst {
-	slices.SortStableFunc(lost, func(a, b Member) int { return b.Since.Compare(a.Since) })
+	slices.SortStableFunc(lost, latestFirst)
 	return burst(lost).split(together)
 }
 
@@ -75,10 +77,10 @@ func follows(later, earlier Member, gap time.Duration) bool {
 func splitRoutine(all []burst) (distinct []burst, scattered burst) {
 	usual := routineSize(all)
 	var routine []burst
+	mayBeCut := slices.IndexFunc(all, burst.silent) // its time cannot tell a cut from one more dead host
 	for i, b := range all {
 		running := slices.ContainsFunc(b, func(m Member) bool { return m.Heard })
-		newCut := i == 0 && b.mayBeCut(all[1:])
-		if len(b) >= 2*usual || running || newCut {
+		if len(b) >= 2*usual || running || i == mayBeCut {
 			distinct = append(distinct, b)
 		} else {
 			routine = append(routine, b)
@@ -96,12 +98,6 @@ func routineSize(all []burst) int {
 	}
 	largestFirst := slices.SortedFunc(slices.Values(all), func(a, b burst) int { return len(b) - len(a) })
 	return len(largestFirst[routineAfter-1])
-}
-
-// mayBeCut reports whether several hosts fell silent at once, or one did after a failure whose host still answered.
-func (b burst) mayBeCut(earlier []burst) bool {
-	unlikeTheLast := len(earlier) > 0 && !earlier[0].silent()
-	return b.silent() && (len(b) > 1 || unlikeTheLast)
 }
 
 func (b burst) silent() bool { return slices.ContainsFunc(b, func(m Member) bool { return m.Silent }) }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 )
@@ -25,7 +24,9 @@ func series(prefix string, n, batch, start, every int, like Member) (members []M
 func TestOldFailures(t *testing.T) {
 	crashed, silent, late := Member{}, Member{Silent: true}, Member{Silent: true, Late: true}
 	old := series("w", 60, 1, 0, 25, crashed)
-	const sixty = "60 members have failed at different times, most recently w60"
+	const sixty = "60 members have failed or become unreachable at different times, most recently w60"
+	const latestAlone = "w60 has failed or is unreachable. Also, " +
+		"59 members have failed or become unreachable at different times, most recently w59"
 	replaced := series("w", 7, 1, 0, 3, crashed)
 	for i := range replaced {
 		replaced[i].FirstSeen = replaced[i].Since.Add(-time.Second)
@@ -36,14 +37,16 @@ func TestOldFailures(t *testing.T) {
 	}{
 		"25 s apart":         {old, sixty},
 		"3 s apart":          {series("w", 60, 1, 0, 3, crashed), sixty},
-		"hours apart":        {series("w", 60, 1, 0, 3600, silent), sixty},
-		"seen by a minority": {series("w", 60, 1, 0, 25, late), sixty},
-		"in batches":         {series("w", 60, 6, 0, 60, crashed), "60 members have failed at different times, most recently w55"},
-		"replaced quickly":   {replaced, "7 members have failed at different times, most recently w7"},
+		"hours apart":        {series("w", 60, 1, 0, 3600, silent), latestAlone},
+		"seen by a minority": {series("w", 60, 1, 0, 25, late), latestAlone},
+		"in batches":         {series("w", 60, 6, 0, 60, crashed), "60 members have failed or become unreachable at different times, most recently w55"},
+		"replaced quickly":   {replaced, "7 members have failed or become unreachable at different times, most recently w7"},
 		"then their subnet is cut off": {slices.Concat(old, series("c", 4, 1, 1495, 1, silent)),
 			"all 4 members in 10.0.2.0/24 have failed or are unreachable. Also, " + sixty},
 		"a cut in between": {slices.Concat(old, series("c", 2, 1, 503, 1, silent)),
 			"2 members have failed or are unreachable: c1, c2. Also, " + sixty},
+		"one host is cut off in between": {slices.Concat(old, series("c", 1, 1, 503, 0, silent)),
+			"c1 has failed or is unreachable. Also, " + sixty},
 		"then one host is cut off": {slices.Concat(old, series("c", 1, 1, 1500, 0, silent)),
 			"c1 has failed or is unreachable. Also, " + sixty},
 		"then this side slowly notices a cut": {slices.Concat(old, series("c", 9, 1, 1500, 8, late)),
@@ -53,7 +56,7 @@ func TestOldFailures(t *testing.T) {
 		for i := range 5 {
 			members = append(members, Member{Name: fmt.Sprint("n", i+1)})
 		}
-		if got, _, _ := strings.Cut(Headline(Explain(members, Conclusion{})), "; force-leave"); got != c.want {
+		if got := Headline(Explain(members, Conclusion{})); got != c.want {
 			t.Errorf("%s:\ngot  %q\nwant %q", name, got, c.want)
 		}
 	}

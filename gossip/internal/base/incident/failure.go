@@ -20,10 +20,8 @@ type losses struct {
 	side   []string // the members that are not lost
 }
 
-// failures returns the incidents of the lost members, largest first. The scattered failures are one, which comes last.
-func failures(members []Member) (all []Incident) {
-	l := losses{byName: make(map[string]Member)}
-	var lost []Member
+func lossesOf(members []Member) (l losses, lost []Member) {
+	l.byName = make(map[string]Member)
 	for _, m := range members {
 		if m.Lost {
 			lost = append(lost, m)
@@ -32,6 +30,12 @@ func failures(members []Member) (all []Incident) {
 			l.side = append(l.side, m.Name)
 		}
 	}
+	return l, lost
+}
+
+// failures returns the incidents of the lost members, largest first. The scattered failures are one, which comes last.
+func failures(members []Member) (all []Incident) {
+	l, lost := lossesOf(members)
 	distinct, scattered := splitRoutine(bursts(lost))
 	var beyond burst
 	for _, b := range distinct {
@@ -78,8 +82,8 @@ func describeScattered(b burst) Incident {
 			i.Newcomers++
 		}
 	}
-	i.Message = fmt.Sprintf("%d members have failed at different times, most recently %s; "+
-		"force-leave clears those that are gone for good", len(b), b[0].Name)
+	i.Message = fmt.Sprintf("%d members have failed or become unreachable at different times, most recently %s",
+		len(b), b[0].Name)
 	return i
 }
 

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// MaxEpisodes bounds a History.
-	MaxEpisodes = 32
+	// MaxEpisodes bounds a History. Beside the outages, it has room for faults of links and for recent ends.
+	MaxEpisodes = 3 * MaxOutages
 	// An incident ends when it has been absent for endAfter. If it returns within flapWindow it is the same one, and
 	// from then on it must be absent for that long.
 	endAfter   = 5 * time.Second

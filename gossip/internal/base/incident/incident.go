@@ -2,8 +2,8 @@
 // does no I/O. `heartbeat status`, `links`, `partitions`, the events and the web UI all show its text.
 //
 // An Inquiry selects tests (inquiry.go), keeps their results (evidence.go) and finds groups in them (model.go,
-// conclude.go). Explain adds the lost members (burst.go, failure.go) and the words (sentence.go, name.go). A History
-// follows the incidents over time.
+// conclude.go). Explain adds the lost members (burst.go, failure.go) and the words (sentence.go, name.go). Outages and a
+// History follow the incidents over time.
 //
 // Invariants:
 //   - A running member is in a group only if its own link to the other group was measured.

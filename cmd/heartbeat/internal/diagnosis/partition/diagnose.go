@@ -101,7 +101,6 @@ const askBothSides = "; this may be a partition, but a crash cannot be ruled out
 // With adds the incidents that an agent has found by asking all members that it reaches.
 func (f Finding) With(status *httpapi.Status) Finding {
 	var cuts []Cut
-	onlyScattered := len(status.Incidents) == 1 && status.Incidents[0].Scattered
 	for _, i := range status.Incidents {
 		f.Incomplete = f.Incomplete || i.Kind == "unknown"
 		if slices.Contains([]string{"broken", "one-way", "udp-blocked"}, i.Kind) {
@@ -112,7 +111,7 @@ func (f Finding) With(status *httpapi.Status) Finding {
 	case len(cuts) > 0:
 		f.Kind, f.Summary, f.Cuts, f.Grouped = Partial, status.Headline, cuts, true
 	case status.Headline == "" || f.Kind == Unsettled:
-	case f.Kind == OneSided && !onlyScattered:
+	case f.Kind == OneSided:
 		f.Summary = status.Headline + askBothSides
 	default:
 		f.Summary = status.Headline

@@ -25,21 +25,37 @@ func TestReplacedWorkersAreOneLine(t *testing.T) {
 		worker.signal(syscall.SIGKILL)
 		eventually(t, n1.sees(3, i+1, 0))
 	}
-	const sentence = "4 members have failed at different times, most recently w4"
-	eventually(t, n1.shows("critical  the incident above\n          next: heartbeat force-leave --state failed", "status"))
+	const sentence = "4 members have failed or become unreachable at different times, most recently w4"
+	eventually(t, n1.shows("critical  "+sentence, "status"))
 	eventually(t, n1.shows("node.ephemeral", "status"))
-	eventually(t, n1.logged(sentence))
+	eventually(t, n1.logged("started", "w4 has failed or is unreachable"))
 	for _, command := range []string{"status", "partitions"} {
 		out, _, _ := heartbeat(t, nil, command, "--api", n1.api)
-		if strings.Count(out, sentence) != 1 || strings.Contains(out, "may be a partition") {
+		if !strings.HasPrefix(out, sentence) || strings.Contains(out, "force-leave") {
 			t.Errorf("%s prints:\n%s", command, out)
 		}
 	}
-	if log := n1.output(); strings.Count(log, sentence) != 1 {
-		t.Errorf("the log repeats the incident:\n%s", log)
-	}
 	n1.succeed("force-leave", "--state", "failed")
 	eventually(t, n1.reports())
+}
+
+func TestFailedMembersHaveRowsAndForceLeaveWarnsWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	agents := startCluster(t, 4)
+	n1 := agents[0]
+	agents[2].signal(syscall.SIGKILL)
+	agents[3].signal(syscall.SIGKILL)
+	eventually(t, n1.sees(2, 2, 0))
+	eventually(t, n1.says(1, "status", "2 problems", "critical  member n3 has failed", "critical  member n4 has failed"))
+	for _, step := range []struct {
+		args  string
+		warns bool
+	}{{"--state failed --dry-run", true}, {"none-*", false}, {"n3", true}, {"--state failed", false}} {
+		_, errs, code := heartbeat(t, nil, append([]string{"force-leave", "--api", n1.api}, strings.Fields(step.args)...)...)
+		if code != 0 || strings.Contains(errs, "may be running") != step.warns {
+			t.Errorf("force-leave %s exits with %d, and prints %q", step.args, code, errs)
+		}
+	}
 }
 
 func TestProbationIsVisible(t *testing.T) {
