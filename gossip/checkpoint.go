@@ -28,6 +28,8 @@ type ResumeOptions struct {
 	// NewCluster is SeedsOnly for a node that has ended its membership. Its former members no longer count toward its
 	// majority.
 	NewCluster bool
+	// AwaitMembers makes Rejoin treat the former members like seeds even if this node had left, as it does after a crash.
+	AwaitMembers bool
 }
 
 // Resume gives a new node the last Checkpoint of its previous run, and returns the members to pass to Rejoin. Call it

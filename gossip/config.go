@@ -272,6 +272,7 @@ type Config struct {
 	Resolver Resolver
 	// AwaitResume makes other members' messages wait until Node.Resume is called. Set it if the program saves
 	// checkpoints. Otherwise a member that arrives between Start and Resume counts the node without a readmission.
+	// The node's own first attempt to join also ends the wait.
 	AwaitResume bool
 	// Transport replaces the UDP and TCP sockets, for the simulator and for
 	// tests; Bind and Port are then not opened.

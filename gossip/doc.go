@@ -18,7 +18,8 @@
 //   - Track client sessions: [Node.OpenSession], [Node.RenewSessions], [Node.ClaimReleases].
 //   - Gossip your own data: [Node.Announce], [Node.Post], [Node.Boards], [Node.AwaitBoard].
 //   - Encrypt traffic: [GenerateKey], [NewKeyring], [LoadKeyring], [Config.Keyring].
-//   - Keep state across restarts: [Node.Stores], [Node.OpenSessionStore], [Node.Expect].
+//   - Keep state across restarts: [Node.Checkpoint], [Node.Resume], [Node.Rejoin], [Node.Stores],
+//     [Node.OpenSessionStore].
 //   - Monitor: [Node.Info], [Node.Stats], [Node.Problems], [Node.ReportProblems].
 //   - Troubleshoot: [Node.Journal], [Node.Case], [Node.AskDigests], [Diagnose].
 //   - Read settings by name: [Settings], [Config.Get], [Config.Set].

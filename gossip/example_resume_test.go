@@ -13,36 +13,45 @@ import (
 	"heartbeat/gossip"
 )
 
-// A node runs twice. The second time it has no seed, and finds its cluster through its checkpoint.
+// n1 starts a cluster, and n2 runs three times: with a seed, with only its checkpoint, and with a damaged checkpoint.
 func ExampleNode_Resume() {
 	dir, err := os.MkdirTemp("", "example")
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
-	cfg := gossip.Local()
-	cfg.Name, cfg.Port = "n1", 0
-	peer, err := gossip.Start(context.Background(), cfg)
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer peer.Close()
-
-	cfg.Name = "n2"
-	for _, seeds := range [][]string{{peer.Self().Addr.String()}, nil} {
+	run := func(name string, seeds []string, work func(*gossip.Node)) {
+		cfg := gossip.Local()
+		cfg.Name, cfg.Port = name, 0
 		ctx, stop := context.WithTimeout(context.Background(), time.Minute)
-		err := runWithCheckpoints(ctx, cfg, filepath.Join(dir, "checkpoint"), seeds, func(node *gossip.Node) {
-			m, _ := node.View().Member("n1")
-			fmt.Println("seeds:", len(seeds), "- n1 is", m.State)
+		defer stop()
+		err := runWithCheckpoints(ctx, cfg, filepath.Join(dir, name), seeds, func(node *gossip.Node) {
+			work(node)
 			stop()
 		})
 		if err != nil {
 			log.Fatal(err)
 		}
 	}
+	show := func(node *gossip.Node) {
+		m, _ := node.View().Member("n1")
+		fmt.Println("n1 is", m.State)
+	}
+
+	run("n1", nil, func(n1 *gossip.Node) {
+		seeds := []string{n1.Self().Addr.String()}
+		run("n2", seeds, show)
+		run("n2", nil, show)
+		if err := os.Truncate(filepath.Join(dir, "n2"), 40); err != nil {
+			log.Fatal(err)
+		}
+		run("n2", seeds, show)
+	})
 	// Output:
-	// seeds: 1 - n1 is alive
-	// seeds: 0 - n1 is alive
+	// n1 is alive
+	// n1 is alive
+	// n2 starts as a new node: cannot resume from the checkpoint: its checksum does not match: it is incomplete or was modified
+	// n1 is alive
 }
 
 // runWithCheckpoints runs a node until ctx ends, and calls joined once it is a member.
@@ -61,7 +70,10 @@ func runWithCheckpoints(ctx context.Context, cfg gossip.Config, file string, see
 	defer node.Close()
 	members, err := node.Resume(saved, gossip.ResumeOptions{})
 	if err != nil {
-		return err
+		fmt.Println(cfg.Name, "starts as a new node:", err)
+		if err := os.Rename(file, file+".unusable"); err != nil { // a newer release may be able to read it
+			return err
+		}
 	}
 	go func() {
 		if _, err := node.Rejoin(ctx, seeds, members, nil); err != nil {

@@ -40,12 +40,16 @@ func (n *Node) Join(ctx context.Context, seeds []string) (JoinResult, error) {
 // not nil, it is called with each failed attempt and the wait that follows. A seed that begins to answer pings ends
 // that wait.
 func (n *Node) JoinUntil(ctx context.Context, seeds []string, report func(attempt int, wait time.Duration, err error)) (JoinResult, error) {
-	return n.Rejoin(ctx, seeds, nil, report)
+	return n.joins.Retry(ctx, seeds, nil, report)
 }
 
 // Rejoin is JoinUntil that also tries the addresses of the first 32 of the members of an earlier run. An address may
 // have passed to another cluster, so it is used only if one of these members is there. A member that had left must also
 // know of this node or of one that had not. In a SeedError, its Seed is the address.
+//
+// If this node had left and has seeds, or all of the members had left, the members are only a fallback. They are tried
+// after 2 s without an answer from a seed, and not in a later call with other seeds. A node that has no seed but itself
+// tries them once. If none runs, it is its cluster's first node, and Rejoin returns without an error or a Joined address.
 func (n *Node) Rejoin(ctx context.Context, seeds []string, members []membership.Member,
 	report func(attempt int, wait time.Duration, err error),
 ) (JoinResult, error) {

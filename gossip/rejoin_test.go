@@ -114,3 +114,66 @@ func TestRestartedCloneYieldsToTheOwner(t *testing.T) {
 		}
 	})
 }
+
+func TestRejoinWaitsOnlyForARealSeedOrAfterACrash(t *testing.T) {
+	own, other := []string{hostAddr(0)}, []string{hostAddr(1)}
+	isNew := func(r *restarts) { r.stop(2, 1, 0); r.saved[0] = savedRun{} }
+	stopsLast := func(r *restarts) { r.stop(2, 1); time.Sleep(time.Minute); r.stop(0) }
+	stopsFirst := func(r *restarts) { r.stop(0); r.crash(1, 2) }
+	for name, c := range map[string]struct {
+		before func(*restarts)
+		seeds  []string
+		opts   gossip.ResumeOptions
+		alive  int // when Rejoin returns, or 0 if it must wait
+	}{
+		"a first node":                  {before: isNew, alive: 1},
+		"a new node with a real seed":   {before: isNew, seeds: other},
+		"peers left, no seed":           {before: stopsLast, alive: 1},
+		"peers left, its own seed":      {before: stopsLast, seeds: own, alive: 1},
+		"peers left, a real seed":       {before: stopsLast, seeds: other},
+		"peers are down, no seed":       {before: stopsFirst},
+		"peers are down, its own seed":  {before: stopsFirst, seeds: own, alive: 1},
+		"the same with AwaitMembers":    {before: stopsFirst, seeds: own, opts: gossip.ResumeOptions{AwaitMembers: true}},
+		"all crashed, its own seed":     {before: func(r *restarts) { r.crash(0, 1, 2) }, seeds: own},
+		"peers run, its own seed":       {before: func(r *restarts) { r.stop(0) }, seeds: own, alive: 3},
+		"a peer runs, but not the seed": {before: func(r *restarts) { r.stop(1, 0) }, seeds: other, alive: 2},
+	} {
+		gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+			r := newRestarts(t, net, 3, time.Minute)
+			c.before(r)
+			time.Sleep(time.Minute)
+			n := r.start("n1", hostAddr(0), false)
+			defer n.Close()
+			members, err := n.Resume(r.saved[0].checkpoint, c.opts)
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			_, err = n.Rejoin(ctx, c.seeds, members, nil)
+			alive := n.View().Count(membership.Alive)
+			if (err != nil) != (c.alive == 0) || alive != max(c.alive, 1) {
+				t.Errorf("%s: Rejoin returned %v with %d alive, want %d", name, err, alive, c.alive)
+			}
+		})
+	}
+}
+
+func TestSkippedResumeIsHarmless(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := newFleet(t, net, 1, func(c *gossip.Config) { c.AwaitResume = true })
+		if _, err := f.nodes[0].Rejoin(t.Context(), nil, nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		f.nodes = append(f.nodes, f.start("n2", hostAddr(1), false), f.start("n3", hostAddr(2), false))
+		if _, err := f.nodes[1].Join(t.Context(), []string{fleetSeed}); err != nil {
+			t.Fatal(err)
+		}
+		f.nodes[2].SetSeeds([]string{fleetSeed})
+		f.converge()
+		suspects := func() bool { return f.nodes[0].View().Count(membership.Alive) < 3 }
+		if _, found := net.Await(time.Minute, suspects); found {
+			t.Errorf("the seed has %v", f.nodes[0].Info().Members)
+		}
+	})
+}

@@ -1,26 +1,20 @@
 package joining
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
-// A checkpoint is encoded as one line of text and a JSON object. That is also the format of the agent's file
-// members.snapshot, which earlier releases must be able to read: add only optional fields.
-//
-//	heartbeat members VERSION <SHA-256 of all that follows the line, in hex>
-//	{"node":"n1",...}
+// A checkpoint is a JSON object, sealed by wire.SealFile. That is also the format of the agent's file members.snapshot,
+// which earlier releases must be able to read: add only optional fields.
 const (
-	checkpointPrefix  = "heartbeat members "
+	checkpointKind    = "members"
 	checkpointVersion = "1"
 	// maxSavedMembers is more than are ever tried. It bounds a checkpoint in large clusters.
 	maxSavedMembers = 4096
@@ -125,21 +119,13 @@ func (c checkpoint) failedNames() (names []string) {
 
 func (c checkpoint) encode() []byte {
 	body, _ := json.Marshal(c) // only a year above 9999 fails, and decoding then reports the damage
-	body = append(body, '\n')
-	return fmt.Appendf(nil, "%s%s %x\n%s", checkpointPrefix, checkpointVersion, sha256.Sum256(body), body)
+	return wire.SealFile(checkpointKind, checkpointVersion, body)
 }
 
 func decodeCheckpoint(data []byte) (checkpoint, error) {
-	head, body, _ := bytes.Cut(data, []byte("\n"))
-	rest, ours := strings.CutPrefix(string(head), checkpointPrefix)
-	version, sum, hasSum := strings.Cut(rest, " ")
-	switch {
-	case !ours:
-		return checkpoint{}, fmt.Errorf("it is damaged or no checkpoint: it does not begin with %q", checkpointPrefix)
-	case hasSum && version != checkpointVersion:
-		return checkpoint{}, fmt.Errorf("it has version %.16q, which needs a newer release", version)
-	case sum != fmt.Sprintf("%x", sha256.Sum256(body)):
-		return checkpoint{}, errors.New("its checksum does not match: it is incomplete or was modified")
+	body, err := wire.UnsealFile(checkpointKind, checkpointVersion, data)
+	if err != nil {
+		return checkpoint{}, err
 	}
 	var c checkpoint
 	if err := json.Unmarshal(body, &c); err != nil {

@@ -98,6 +98,7 @@ func (j *Joiner) join(ctx, attempt context.Context, s search) (JoinResult, error
 		return JoinResult{}, err
 	}
 	defer j.detector.End()
+	j.detector.ReleaseInbound() // a program without a checkpoint may have skipped Resume
 	if len(s.seeds)+len(s.addrs) == 0 {
 		return JoinResult{}, errors.New("no seed is given")
 	}
@@ -124,8 +125,7 @@ func (j *Joiner) join(ctx, attempt context.Context, s search) (JoinResult, error
 	}
 	if len(result.Joined) > 0 || self && len(result.Failed) == 0 {
 		// A refused node needs its seeds too: all members that it knows may leave, to restart with a higher limit.
-		invalid := func(seed string) bool { _, err := seeds.Parse(seed, j.cfg.DefaultPort); return err != nil }
-		j.detector.AddSeeds(slices.DeleteFunc(slices.Clone(s.seeds), invalid))
+		j.keepSeeds(s.seeds)
 		if len(result.Joined) > 0 && newcomer {
 			if err := j.confirmJoin(ctx, result.Joined); err != nil {
 				if !refusedByCluster(err) { // the caller has given up, which does not make this node a member
@@ -149,6 +149,12 @@ func (j *Joiner) join(ctx, attempt context.Context, s search) (JoinResult, error
 		errs[i] = f
 	}
 	return result, errors.Join(errs...)
+}
+
+// keepSeeds passes the valid seeds on to healing.
+func (j *Joiner) keepSeeds(all []string) {
+	invalid := func(seed string) bool { _, err := seeds.Parse(seed, j.cfg.DefaultPort); return err != nil }
+	j.detector.AddSeeds(slices.DeleteFunc(slices.Clone(all), invalid))
 }
 
 const (

@@ -53,6 +53,7 @@ type Joiner struct {
 	ownPort     atomic.Bool                 // a seed without a port means this node's port, not the default one
 	expected    atomic.Pointer[lastRun]     // nil without members of a last run
 	missedSeeds atomic.Pointer[[]string]    // see noteMissedSeeds
+	firstSeeds  atomic.Pointer[[]string]    // of the first call of Rejoin
 	lastJoins   atomic.Pointer[JoinHistory] // never nil
 
 	sought soughtMembers

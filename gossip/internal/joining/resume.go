@@ -17,6 +17,7 @@ type ResumeOptions struct {
 	CurrentUntil time.Time
 	SeedsOnly    bool
 	NewCluster   bool
+	AwaitMembers bool
 }
 
 // Resume is gossip.Node.Resume.
@@ -70,6 +71,7 @@ func (carry *carryover) resume(c checkpoint, self string, opts ResumeOptions) {
 	carry.ended = ends || c.Ended
 	carry.joined = !ends && (c.Joined || len(carry.earlier) > 0)
 	carry.returning = c.Returning
+	carry.seedsFirst = c.Returning != nil && !opts.AwaitMembers
 }
 
 // expectLastRun has the node wait for its former members, and for its readmission. j.carry.mu is held.

@@ -15,7 +15,7 @@ import (
 	"heartbeat/membership"
 )
 
-// Bounds of the wait between two attempts of Rejoin.
+// Bounds of the wait between two attempts of Retry.
 const (
 	minJoinWait     = 500 * time.Millisecond
 	maxJoinWait     = 30 * time.Second
@@ -26,9 +26,11 @@ const (
 // maxSavedTried bounds the saved addresses that an attempt tries.
 const maxSavedTried = 32
 
-// Rejoin is gossip.Node.Rejoin.
-func (j *Joiner) Rejoin(ctx context.Context, seeds []string, members []membership.Member,
-	report func(attempt int, wait time.Duration, err error),
+// Report takes a failed attempt to join, and the wait that follows it.
+type Report func(attempt int, wait time.Duration, err error)
+
+// Retry tries the seeds and the saved members together, until one accepts this node or all of them are this node.
+func (j *Joiner) Retry(ctx context.Context, seeds []string, members []membership.Member, report Report,
 ) (JoinResult, error) {
 	if last := j.expected.Load(); last != nil && len(seeds) > 0 {
 		last.seeds.Store(new(slices.Clone(seeds)))

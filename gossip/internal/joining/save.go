@@ -21,6 +21,8 @@ type carryover struct {
 	// These are the checkpoint's fields of the same names.
 	joined, ended bool
 	returning     *returning
+	// seedsFirst says that the node has left, so that its former members are only a fallback for its seeds.
+	seedsFirst bool
 
 	stayers *stayers // nil until the node is about to leave
 }

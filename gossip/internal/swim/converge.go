@@ -32,6 +32,7 @@ func Converge(ctx context.Context, nodes []*Detector) error {
 		if err := d.preload(members); err != nil {
 			return fmt.Errorf("cannot converge %s: %w", d.cfg.Name, err)
 		}
+		d.ReleaseInbound()
 		if !wait.For(ctx, time.Nanosecond) { // a simulation collects garbage only when virtual time advances
 			return context.Cause(ctx)
 		}

@@ -140,6 +140,7 @@ func (d *Detector) exchangeWith(t membership.Target) error {
 	if d.hooks.MayExchange != nil && !d.hooks.MayExchange(t) {
 		return errNotAdmitted
 	}
+	d.ReleaseInbound() // the peer is about to list this node, and would declare it failed
 	target := t.Addr.String()
 	if name, _, _ := strings.Cut(t.Name, "/"); name != "" { // Join cannot express a name with a slash
 		target = name + "/" + target

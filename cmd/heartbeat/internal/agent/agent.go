@@ -124,9 +124,8 @@ type agent struct {
 	ended   chan error           // the API or the name server has stopped answering
 	leaving chan struct{}        // closed when the node has left by the API
 
-	known []membership.Member // of the last run
-	// fallback replaces known after a clean stop: see rejoin. Owned by serve.
-	fallback []membership.Member
+	known   []membership.Member // of the last run
+	lineage *lineage
 	// stopped says that the agent ends without having been told to leave its cluster.
 	stopped atomic.Bool
 	// restarting says that the supervisor starts the agent again at once. Owned by serve.

@@ -41,6 +41,10 @@ func TestCloneReportsOnlyStateThatClientsHaveMade(t *testing.T) {
 		"nothing":         {change: func(*httpapi.Client) error { return nil }},
 		"the task runner": {change: register("heartbeat-tasks")},
 		"a registration":  {change: register("db"), lost: []string{servicesName}},
+		"a drain of the node": {lost: []string{servicesName}, change: func(api *httpapi.Client) error {
+			_, err := api.Drain(t.Context(), "", httpapi.Drain{})
+			return err
+		}},
 		"an announcement": {lost: []string{"board"}, change: func(api *httpapi.Client) error {
 			return api.Announce(t.Context(), "deploy", "v2")
 		}},
@@ -87,6 +91,33 @@ func TestRenameAfterAMoveKeepsServicesUnlessTheNameWasTaken(t *testing.T) {
 				waitInstances(t, renamed.api, "db", "original/db:passing+")
 			}
 			if err := renamed.api.RemoveService(t.Context(), "db"); (err != nil) != originalRuns {
+				t.Errorf("removing the original's service from the renamed node: %v", err)
+			}
+		})
+	}
+}
+
+// The same directory starts at another address under its old name, is not accepted, and is then renamed.
+func TestRenameAfterANewAddressKeepsServicesUnlessTheNameWasTaken(t *testing.T) {
+	t.Parallel()
+	for _, taken := range []bool{true, false} {
+		t.Run(fmt.Sprint("the name is taken: ", taken), func(t *testing.T) {
+			dir := "data_dir: " + t.TempDir() + "\n"
+			original := spawn(t, childFile("original", reservedPort(t)+dir))
+			noError(t, original.api.RegisterService(t.Context(), httpapi.ServiceRegistration{Name: "db"}))
+			original.stopCleanly(t)
+			settings := reservedPort(t) + dir
+			seeds := []string{original.gossip} // nothing answers there
+			if taken {
+				seeds = append(seeds, spawn(t, childFile("original", reservedPort(t))).gossip, original.gossip)
+			}
+			for _, seed := range seeds {
+				moved := spawn(t, childFile("original", settings+"cluster: {seeds: ['"+seed+"']}"))
+				moved.log.wait(t, "no seed has accepted this node")
+				moved.stopCleanly(t)
+			}
+			renamed := spawn(t, childFile("n", settings))
+			if err := renamed.api.RemoveService(t.Context(), "db"); (err != nil) != taken {
 				t.Errorf("removing the original's service from the renamed node: %v", err)
 			}
 		})

@@ -35,8 +35,10 @@ type identity struct {
 	Addr netip.AddrPort `json:"addr,omitzero"`
 	// Member says that the node has had other members at Addr.
 	Member bool `json:"member,omitempty"`
-	// Unconfirmed says that the directory has come to this Place or Addr under its old name, and that the cluster has
-	// not accepted it under that name. If it is renamed now, it is a clone.
+	// Moved says that the directory has come to this Place or Addr under its old name, and that the cluster has not
+	// accepted it under that name yet.
+	Moved bool `json:"moved,omitempty"`
+	// Unconfirmed says that it is also a copy, or has found its name taken. If it is renamed now, it is a clone.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 	// Beside are some addresses that the host had at the same time as Addr, in other subnets of its family.
 	Beside []netip.Addr `json:"beside,omitempty"`
@@ -92,7 +94,8 @@ func loadLineage(file stateFile, node *gossip.Node, cfg gossip.Config, seeds []s
 	renamedClone := l.last.Unconfirmed && !sameName
 	l.sameDir = (l.last.Place == "" || l.last.Place == l.now.Place) && !renamedClone
 	l.sameHost = l.last.Place != "" && l.sameDir && l.last.Addr == node.Self().Addr
-	l.moved = sameName && (!l.sameHost || l.last.Unconfirmed)
+	l.moved = sameName && (!l.sameHost || l.last.Moved || l.last.Unconfirmed)
+	l.now.Unconfirmed = sameName && (!l.sameDir || l.last.Unconfirmed)
 	l.succeed()
 	l.markDeleted()
 	return l
@@ -193,11 +196,19 @@ func ownsName(node *gossip.Node) bool {
 	return joined && !node.JoinHistory().NameOwner.IsValid()
 }
 
+// noteConflict records that a cluster has this node's name at another address.
+func (l *lineage) noteConflict() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.now.Unconfirmed = l.moved
+}
+
 func (l *lineage) save(node *gossip.Node, voter string) bool {
 	files, view := l.filesSoFar(), node.View()
-	unconfirmed := l.moved && !ownsName(node)
+	moved, taken := l.moved && !ownsName(node), node.JoinHistory().NameOwner.IsValid()
 	l.mu.Lock()
-	l.now.Unconfirmed = unconfirmed
+	l.now.Moved = moved
+	l.now.Unconfirmed = moved && (l.now.Unconfirmed || taken)
 	l.now.Voter, l.now.Files = voter, files
 	addr := view.Self().Addr
 	wasMember := l.now.Member && l.now.Addr == addr || l.last.Member && l.last.Addr == addr

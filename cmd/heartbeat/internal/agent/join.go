@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip"
 	"heartbeat/membership"
 )
@@ -23,17 +22,14 @@ func (a *agent) join(ctx context.Context, seeds []string) {
 	if !a.node.JoinState().Joined { // afterwards they are in the view
 		known = a.known
 	}
-	fallback := a.fallback
-	a.fallback = nil // other seeds may be meant to lead to another cluster
 	if len(seeds)+len(known) == 0 {
-		a.tryOnce(ctx, fallback)
 		a.node.EndSeedWait()
 		a.log.Info().Msg("no seeds are set and no members are known: the node is alone until another one joins it (cluster.seeds)")
 		return
 	}
 	settled := make(chan struct{})
 	a.settled = settled
-	a.work.Go(func() { a.joinUntil(ctx, seeds, known, fallback, sync.OnceFunc(func() { close(settled) })) })
+	a.work.Go(func() { a.joinUntil(ctx, seeds, known, sync.OnceFunc(func() { close(settled) })) })
 }
 
 func (a *agent) currentSeeds() []string {
@@ -44,12 +40,16 @@ func (a *agent) currentSeeds() []string {
 }
 
 // joinUntil calls settled once its first attempt is over.
-func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback []membership.Member, settled func()) {
+func (a *agent) joinUntil(ctx context.Context, seeds []string, known []membership.Member, settled func()) {
 	defer settled()
 	a.log.Info().Strs("seeds", seeds).Int("known_members", len(known)).Msg("joining the cluster")
-	result, err := a.rejoin(ctx, seeds, known, fallback, func(attempt int, wait time.Duration, err error) {
+	result, err := a.node.Rejoin(ctx, seeds, known, func(attempt int, wait time.Duration, err error) {
 		settled()
 		a.savers.members.Schedule() // for the JoinHistory
+		if errors.Is(err, gossip.ErrNameConflict) {
+			a.lineage.noteConflict()
+			a.savers.identity.Schedule()
+		}
 		failed := describeFailures(err, seeds, len(known))
 		a.log.Warn().Int("attempt", attempt).Stringer("next_try_in", wait.Round(time.Millisecond)).Strs("failed", failed).
 			Msg("no seed has accepted this node")
@@ -64,6 +64,10 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known, fallback [
 	a.node.EndSeedWait()
 	a.savers.identity.Schedule() // see identity.Unconfirmed
 	a.node.SetSeeds(seeds)       // not the members of the last run: who fails is tried again anyway
+	if len(result.Joined)+len(seeds) == 0 {
+		a.log.Info().Msg("no seeds are set and all known members have left: the node is alone until another one joins it")
+		return
+	}
 	if len(result.Joined) == 0 {
 		a.log.Info().Strs("seeds", seeds).Stringer("own_addr", a.node.Self().Addr).
 			Msg("all seeds resolve to this node, so it starts a new cluster; to join an existing one, set cluster.seeds to a member's address and port")
@@ -90,55 +94,6 @@ func adviceOn(err error) (advice string) {
 		advice = seed.Advice()
 	}
 	return advice
-}
-
-// seedsHeadStart is how long only the seeds are tried after a clean stop.
-const seedsHeadStart = 2 * time.Second
-
-// rejoin is Node.Rejoin that also tries the fallback members if the seeds do not answer. They are tried separately, so
-// that their absence does not keep a node that is its own seed from starting the cluster.
-func (a *agent) rejoin(ctx context.Context, seeds []string, known, fallback []membership.Member,
-	report func(attempt int, wait time.Duration, err error),
-) (gossip.JoinResult, error) {
-	if len(fallback) == 0 {
-		return a.node.Rejoin(ctx, seeds, known, report)
-	}
-	search, cancel := context.WithCancel(ctx)
-	defer cancel()
-	found := make(chan gossip.JoinResult, 1)
-	a.work.Go(func() {
-		wait.For(search, seedsHeadStart)
-		if search.Err() != nil || a.node.View().Count(membership.Alive) > 1 { // a seed has answered
-			return
-		}
-		if result, err := a.node.Rejoin(search, nil, fallback, nil); err == nil && len(result.Joined) > 0 {
-			found <- result
-			cancel()
-		}
-	})
-	result, err := a.node.Rejoin(search, seeds, known, report)
-	if err != nil && len(found) > 0 {
-		return <-found, nil
-	}
-	if err == nil && len(result.Joined) == 0 {
-		a.tryOnce(ctx, fallback)
-	}
-	return result, err
-}
-
-// tryOnce joins the members that have started before this node, in the background. Later ones come by themselves.
-func (a *agent) tryOnce(ctx context.Context, members []membership.Member) {
-	if len(members) == 0 {
-		return
-	}
-	a.work.Go(func() {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		result, _ := a.node.Rejoin(ctx, nil, members, func(int, time.Duration, error) { cancel() })
-		if len(result.Joined) > 0 {
-			a.log.Info().Strs("through", result.Joined).Msg("joined the members of the last run")
-		}
-	})
 }
 
 // describeFailures says for each seed why it failed; the members of the last

@@ -62,6 +62,7 @@ func (a *agent) recall(cfg gossip.Config) {
 		file.replace = gossip.WriteFileAtomic
 	}
 	names := loadLineage(file, a.node, cfg, a.settings.Seeds)
+	a.lineage = names
 	remedy := newNameRemedy(a.node, a.settings)
 	a.node.ReportProblems(remedy.problems)
 	a.savers.identity = newSaver(&names.file, func(bool) bool { return names.save(a.node, remedy.voter()) })
@@ -70,7 +71,7 @@ func (a *agent) recall(cfg gossip.Config) {
 	a.history.load()
 	snapshot := newSnapshotFile(file, a.node)
 	last := snapshot.resume(a.settings.Leave.Rejoin, a.currentSeeds(), a.history.past.Until)
-	a.known, a.fallback = last.known, last.fallback
+	a.known = last.known
 	if last.hadMembers && last.owner.Node == self && names.last.Place == "" { // an upgrade must not change its address
 		a.node.KeepAddress(netip.Addr{})
 	}

@@ -108,7 +108,7 @@ func TestEndedMembershipOutlastsFurtherStops(t *testing.T) {
 		noError(t, n.end(t))
 	}
 	run := testSnapshot(t, dir, &logLines{}).resume(config.RejoinAfterStop, nil, time.Now())
-	if !run.hadMembers || len(run.known)+len(run.fallback) > 0 {
+	if !run.hadMembers || len(run.known) > 0 {
 		t.Errorf("the next run would begin with %+v", run)
 	}
 }

@@ -36,19 +36,18 @@ func stoppedWith(seeds []string) runEnd {
 	return runEnd{Left: left, Stopped: true, StoppedWith: slices.Sorted(slices.Values(seeds))}
 }
 
-// resumeOptions also reports whether the saved members are tried only if the seeds do not answer.
-func (e runEnd) resumeOptions(rejoin config.Rejoin, seeds []string) (opts gossip.ResumeOptions, seedsFirst bool) {
+func (e runEnd) resumeOptions(rejoin config.Rejoin, seeds []string) gossip.ResumeOptions {
 	crashed := !e.Left && !e.Stopped
 	switch {
 	case crashed, rejoin == config.RejoinAlways:
-		return gossip.ResumeOptions{}, false
+		return gossip.ResumeOptions{AwaitMembers: true}
 	case !e.stoppedInClusterOf(seeds):
-		return gossip.ResumeOptions{NewCluster: true}, false
+		return gossip.ResumeOptions{NewCluster: true}
 	case len(seeds) == 0:
-		return gossip.ResumeOptions{NewCluster: rejoin == config.RejoinNever}, false
+		return gossip.ResumeOptions{NewCluster: rejoin == config.RejoinNever}
 	}
 	// The same seeds lead to the same cluster, which must not get a second majority.
-	return gossip.ResumeOptions{SeedsOnly: rejoin == config.RejoinNever}, true
+	return gossip.ResumeOptions{SeedsOnly: rejoin == config.RejoinNever}
 }
 
 // stoppedInClusterOf reports whether the last run was only stopped. Entirely different seeds are taken to mean another
@@ -77,8 +76,7 @@ func newSnapshotFile(file stateFile, node *gossip.Node) *snapshotFile {
 type resumedRun struct {
 	owner      storeHeader
 	hadMembers bool
-	// The members to rejoin through are either tried beside the seeds, or a fallback for them.
-	known, fallback []membership.Member
+	known      []membership.Member // to rejoin through
 }
 
 // resume passes the snapshot to the node. The file is written only on a change, so until says when the last run ended.
@@ -89,19 +87,14 @@ func (f *snapshotFile) resume(rejoin config.Rejoin, seeds []string, until time.T
 		if err := unseal(snapshotKind, snapshotVersion, data, &run.owner, &end, &lists); err != nil {
 			return err
 		}
-		opts, seedsFirst := end.resumeOptions(rejoin, seeds)
+		opts := end.resumeOptions(rejoin, seeds)
 		opts.CurrentUntil = until
 		members, err := f.node.Resume(data, opts)
 		if err != nil {
 			return err
 		}
 		run.hadMembers = len(lists.Members)+len(lists.Departed) > 0
-		stayed := func(m membership.Member) bool { return m.State != membership.Left }
-		if seedsFirst || !slices.ContainsFunc(members, stayed) {
-			run.fallback = members
-		} else {
-			run.known = members
-		}
+		run.known = members
 		if opts.SeedsOnly || opts.NewCluster {
 			f.log.Info().Int("members", len(lists.Members)).Msg("the last run left the cluster gracefully, or had other " +
 				"seeds: its members are not used to rejoin (leave.rejoin)")

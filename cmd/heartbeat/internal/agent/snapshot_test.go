@@ -17,6 +17,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
+	"heartbeat/gossip/wire"
 )
 
 // snapshot has the fields of the file that tests inspect.
@@ -36,7 +37,7 @@ func decodeSnapshot(data []byte) (s snapshot, err error) {
 // sampleSnapshot is that of a node with one member "a".
 func sampleSnapshot(cluster string) []byte {
 	const content = `{"node":"n","cluster":%q,"saved":%q,"members":[{"name":"a","addr":"127.0.0.1:1","state":"alive"}]}`
-	return sealJSON(snapshotKind, snapshotVersion, fmt.Appendf(nil, content, cluster, time.Now().Format(time.RFC3339)))
+	return wire.SealFile(snapshotKind, snapshotVersion, fmt.Appendf(nil, content, cluster, time.Now().Format(time.RFC3339)))
 }
 
 func testStateFile(t *testing.T, dir string, log *logLines) stateFile {
@@ -112,6 +113,21 @@ func TestUnchangedSnapshotIsNotWrittenAgain(t *testing.T) {
 	}
 }
 
+// The snapshot of a quiet cluster is old, because it is written only on a change.
+func TestQuietSnapshotIsCurrentUntilTheEndOfItsRun(t *testing.T) {
+	const content = `{"node":"n","saved":%q,"members":[{"name":"a","addr":"127.0.0.1:1","state":"alive"}]}`
+	monthAgo := time.Now().Add(-30 * 24 * time.Hour)
+	data := wire.SealFile(snapshotKind, snapshotVersion, fmt.Appendf(nil, content, monthAgo.Format(time.RFC3339)))
+	for end, want := range map[time.Time]bool{time.Now(): true, monthAgo: false} {
+		k := testSnapshot(t, t.TempDir(), &logLines{})
+		k.save(data, nil)
+		k.resume(config.RejoinAfterStop, nil, end)
+		if problems := fmt.Sprint(k.node.Problems()); strings.Contains(problems, "member_missing") != want {
+			t.Errorf("after a run that ended at %v, the problems are %s", end, problems)
+		}
+	}
+}
+
 func TestAGracefulLeaveIsRemembered(t *testing.T) {
 	for _, c := range []struct {
 		name            string
@@ -140,7 +156,7 @@ func TestAGracefulLeaveIsRemembered(t *testing.T) {
 		k = testSnapshot(t, dir, &logLines{})
 		run := k.resume(c.policy, c.after, time.Time{})
 		k.write(runEnd{})
-		rejoins, member, awaits := len(run.known)+len(run.fallback) > 0, k.onDisk(t).Joined, k.node.AwaitsReadmission()
+		rejoins, member, awaits := len(run.known) > 0, k.onDisk(t).Joined, k.node.AwaitsReadmission()
 		if rejoins != c.rejoins || member != c.rejoins || awaits != c.awaits {
 			t.Errorf("%s: rejoins: %v, is a member: %v, awaits readmission: %v", c.name, rejoins, member, awaits)
 		}
@@ -159,7 +175,7 @@ func TestUnusableSnapshotsAreSetAside(t *testing.T) {
 				if err := os.WriteFile(path, data, 0o600); err != nil {
 					t.Fatal(err)
 				}
-				if run := k.resume(config.RejoinAfterStop, nil, time.Time{}); len(run.known)+len(run.fallback) > 0 {
+				if run := k.resume(config.RejoinAfterStop, nil, time.Time{}); len(run.known) > 0 {
 					t.Error("its members are used")
 				}
 			}

@@ -1,22 +1,20 @@
 package agent
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/wire"
 )
 
 const (
@@ -184,38 +182,21 @@ func (f *stateFile) save(data []byte, err error) bool {
 	return err == nil
 }
 
-// seal makes the content of a file: one line of text and a JSON object.
-//
-//	heartbeat KIND VERSION <SHA-256 of all that follows the line, in hex>
-//	{"node":"n1",...}
+// seal returns a file with the content as JSON, in the format of wire.SealFile.
 func seal(kind, version string, content any) ([]byte, error) {
 	body, err := json.Marshal(content)
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode its content: %w", err)
 	}
-	return sealJSON(kind, version, body), nil
-}
-
-func sealJSON(kind, version string, body []byte) []byte {
-	body = append(body, '\n')
-	sum := sha256.Sum256(body)
-	return append([]byte("heartbeat "+kind+" "+version+" "+hex.EncodeToString(sum[:])+"\n"), body...)
+	return wire.SealFile(kind, version, body), nil
 }
 
 // unseal reads back what seal has made. It fails on anything that is not whole and
 // of this kind and version.
 func unseal(kind, version string, data []byte, into ...any) error {
-	head, body, whole := bytes.Cut(data, []byte("\n"))
-	rest, ours := strings.CutPrefix(string(head), "heartbeat "+kind+" ")
-	its, sum, hasSum := strings.Cut(rest, " ")
-	switch {
-	case !ours:
-		return fmt.Errorf("it does not begin with %q", "heartbeat "+kind)
-	case its != version:
-		return fmt.Errorf("it has version %.16q, which this agent cannot read", its)
-	}
-	if got := sha256.Sum256(body); !whole || !hasSum || sum != hex.EncodeToString(got[:]) {
-		return errors.New("its checksum does not match: it is incomplete or was modified")
+	body, err := wire.UnsealFile(kind, version, data)
+	if err != nil {
+		return err
 	}
 	for _, content := range into {
 		if err := json.Unmarshal(body, content); err != nil {

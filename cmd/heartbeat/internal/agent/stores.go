@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/wire"
 )
 
 const (
@@ -127,5 +128,5 @@ func (f *storeFile) encode(state []byte) ([]byte, error) {
 	if err != nil || value[0] != '{' || !bytes.Equal(value, state) {
 		value, _ = json.Marshal(state) // bytes always encode
 	}
-	return sealJSON(f.name, storeVersion, fmt.Appendf(object[:len(object)-1], ",%q:%s}", f.name, value)), nil
+	return wire.SealFile(f.name, storeVersion, fmt.Appendf(object[:len(object)-1], ",%q:%s}", f.name, value)), nil
 }
