@@ -154,9 +154,10 @@ test-system: ## run lint, the race detector and all system tests (root, Docker, 
 	@MAKE='$(MAKE)' scripts/parts.sh $(SYSTEM_PARTS)
 
 .PHONY: vet
-vet: ## go vet and gofmt
+vet: ## go vet, gofmt and a tidy go.mod
 	@unformatted=$$(gofmt -l cmd gossip membership scripts simulator) || exit; \
 	if [ -n "$$unformatted" ]; then echo "not formatted: $$unformatted"; exit 1; fi
+	@GOWORK=off $(GO) mod tidy -diff
 	@$(TEST_ENV) $(GO) vet ./...
 
 .PHONY: lint

@@ -108,7 +108,11 @@ case $selection in
 quick)
 	TEST_SKIP_SYSTEM=1
 	packages=$(directories $longest ./$e2e ./...)
-	run_both "$packages" $((cores + 2)) -timeout 15m "$@"
+	echo "compiling and testing $(echo "$packages" | grep -c .) packages; with an empty build cache, the first result can take two minutes"
+	# Parallel tests mostly wait for the timers of real agents.
+	run_both "$packages" $((cores + 2)) -timeout 15m -parallel $((cores + 4)) "$@"
+	echo "PASS: the package tests, the virtual-time tests with seed ${SEED:-1}, and the end-to-end tests on real processes"
+	echo "left to make test-system: lint, the race detector and $(system_tests | grep -c .) system tests"
 	;;
 replay)
 	packages=$(directories "${PACKAGE:?name a package, as in PACKAGE=./gossip}")
