@@ -34,8 +34,12 @@ func TestReturnSpreadsWithoutUDP(t *testing.T) {
 		}
 		c.passOnlyTCP()
 		time.Sleep(10 * time.Second)
-		c.endpoints[19].()
+		c.endpoints[19].Freeze()
+		c.filter(func(from, to int, proto fabric.Proto) fabric.Link {
+			return fabric.Link{Cut: proto == fabric.UDP || from == 19 || to == 19}
+		})
 		await(time.Minute, func(verdicts int) bool { return verdicts == len(others) })
+		c.passOnlyTCP()
 		c.endpoints[19].Thaw()
 		await(time.Minute, func(verdicts int) bool { return verdicts < len(others) })
 		await(3*time.Second, func(verdicts int) bool { return verdicts == 0 })

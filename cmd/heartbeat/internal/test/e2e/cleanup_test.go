@@ -23,7 +23,7 @@ func TestCleanUpRecipeSparesAMinority(t *testing.T) {
 	cleanUp := func() string {
 		cmd := exec.Command("sh", "-c", recipe)
 		cmd.Env = []string{"HEARTBEAT_ADDRESS=" + n1.api, "PATH=" + filepath.Dir(program) + ":" + os.Getenv("PATH")}
-		out, err := cmd.CombinedOutput()
+		out, err := cmd.Output()
 		if err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
