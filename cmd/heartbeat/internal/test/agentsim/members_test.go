@@ -106,7 +106,7 @@ func (w members) checkListed(p *process, h *host, m membership.Member, known boo
 	if m.State == membership.Suspect && m.Addr != h.addr(gossipPort) { // a node that resumes "refuses the new ones"
 		d.disturbed = max(d.disturbed, p.host.lastPaused+10*w.slowness())
 	}
-	if m.Addr != h.addr(gossipPort) && p.host.lostAllAddresses() {
+	if p.host.mayRefuse(h) || h.mayRefuse(p.host) { // the refused node cannot join either
 		d.limit += longestSuspicion
 	}
 	w.expectBy(viewsConverge, d, !isGone(m, known) && m.Addr == h.addr(gossipPort),
@@ -116,10 +116,10 @@ func (w members) checkListed(p *process, h *host, m membership.Member, known boo
 // longestSuspicion is that timeout in a cluster of up to ten.
 const longestSuspicion = 25
 
-// lostAllAddresses covers a known defect: a node refuses new addresses that long "if all its peers have moved or died".
-func (h *host) lostAllAddresses() bool {
+// mayRefuse covers a known defect: a node refuses a new address that long "if all its peers have moved or died".
+func (h *host) mayRefuse(moved *host) bool {
 	stayed := func(peer *host) bool { return peer != h && peer.moves == 0 && peer.agent != nil }
-	return !slices.ContainsFunc(h.w.present(), stayed)
+	return moved.moves > 0 && !slices.ContainsFunc(h.w.present(), stayed)
 }
 
 // oldRecordsSpread covers a limit: "a host that has just resumed" passes on its old records.
