@@ -51,3 +51,27 @@ expect: [{detected: {max: 20s}}, {converged: 15s}]`)
 		t.Errorf("verdicts by memberlist alone: %v, want %v", plain, want)
 	}
 }
+
+func TestArmsStartAlike(t *testing.T) {
+	e := parse(t, "{version: 1, name: a, cluster: {nodes: 3, join: {converged: true}}, zones: {far: {nodes: 1}}, duration: 1s}")
+	for _, tt := range []struct {
+		first, second string
+		firstJoins    bool
+	}{
+		{"loss=1%", "detector=upstream", true},
+		{"loss=1%", "detector=replacement", true},
+		{"loss=1%", "loss=2%", false},
+		{"converged=true", "detector=upstream", false},
+		{"cpu=1%", "detector=upstream", false},
+		{"uplink=1mbit", "detector=upstream", false},
+	} {
+		exps, err := experimentsOf(e, []Arm{{Set: []string{tt.first}}, {Set: []string{tt.second}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		inChild, err := exps[0].With() // as a child process and explain read it
+		if err != nil || inChild.Scenario.Cluster.Join.Converged == tt.firstJoins {
+			t.Errorf("%+v does not hold: %v", tt, err)
+		}
+	}
+}

@@ -220,7 +220,7 @@ func experimentsOf(e *Experiment, arms []Arm) (exps []*Experiment, err error) {
 		}
 		exps = append(exps, exp)
 	}
-	return exps, nil
+	return exps, startAlike(exps, arms)
 }
 
 // runEach runs the experiment of each arm, and passes each result to finished unless that is nil. It returns the arms

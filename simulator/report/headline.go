@@ -50,15 +50,15 @@ func verdictsText(r *result.Result) string {
 
 // reachableText tells of the verdicts on nodes that could be reached at that moment.
 func reachableText(r *result.Result) string {
-	var all, wrong, healthy, late int
+	var all, wrong, healthy int
 	for i := range r.Runs {
 		if v := &r.Runs[i].Verdicts; r.Runs[i].BrokenOff == "" {
 			all += v.Sum()
 			wrong += v.False()
 			healthy += v.FalseHealthy.Sum()
-			late += v.Late
 		}
 	}
+	late := lateVerdicts(r)
 	switch {
 	case healthy > 0:
 		return "running nodes were declared failed: " + many(wrong, "false positive")
@@ -70,6 +70,18 @@ func reachableText(r *result.Result) string {
 		return "no node was declared failed"
 	}
 	return "no reachable node was declared failed"
+}
+
+// lateVerdicts counts those after a repair, without the old ones that a starting node has copied.
+func lateVerdicts(r *result.Result) (n int) {
+	for _, f := range r.Faults {
+		for _, row := range f.Rows {
+			if !row.Inherited {
+				n += row.Late
+			}
+		}
+	}
+	return n
 }
 
 // detectedAllCrashes is false without any crash.

@@ -41,9 +41,7 @@ func TestHeadlineClaimsOnlyDetectedCrashes(t *testing.T) {
 }
 
 func TestHeadlineAdmitsLateVerdicts(t *testing.T) {
-	r := &result.Result{Runs: make([]oracle.RunResult, 1)}
-	r.Runs[0].Verdicts.Justified.Healthy = 3
-	r.Runs[0].Verdicts.Late = 2
+	r := &result.Result{Faults: []result.Fault{{Rows: []result.Row{{Late: 2}, {Late: 9, Inherited: true}}}}}
 	if got := reachableText(r); got != "2 verdicts came after the fault had ended" {
 		t.Error(got)
 	}

@@ -90,3 +90,12 @@ func TestProgressOnATerminal(t *testing.T) {
 		})
 	}
 }
+
+func TestALongerRunIsNotDoneEarly(t *testing.T) {
+	p := NewProgress(&strings.Builder{}, 2, time.Minute, nil)
+	p.Started(1, 4*time.Minute)
+	p.Passed(1, 2*time.Minute)
+	if got := p.left(time.Now()); !strings.HasPrefix(got, "25 %") {
+		t.Errorf("halfway through the first of two runs: %s", got)
+	}
+}

@@ -52,7 +52,7 @@ const heat = (() => {
     cursor = null;
   }
 
-  const rowHeight = () => rows.length <= 32 ? 18 : rows.length <= 64 ? 10 : rows.length <= 160 ? 4 : 2;
+  const rowHeight = () => [18, 12, 10, 6, 4].find((h) => h * rows.length <= 400) || 2; // the height of #heat-scroll
   const edge = (bucket) => gutter + Math.round((width - gutter - right) * bucket / view.buckets);
   const xOf = (seconds) => gutter + (width - gutter - right) * Math.min(1, Math.max(0, seconds / (view.buckets * view.bucket)));
 
