@@ -237,3 +237,15 @@ func TestAMovingNodeIsNoConflict(t *testing.T) {
 		}
 	})
 }
+
+func TestWorkingAddressCostsOneConnection(t *testing.T) {
+	n := cluster(t, 4, func(c *Config) { c.ProbeInterval, c.ProbeTimeout = 10*time.Second, 5*time.Second })[3]
+	const tests = 20
+	before := n.sockets.Stats().StreamsIn
+	for range tests {
+		n.detector.TestAddress()
+	}
+	if got := n.sockets.Stats().StreamsIn - before; got < tests || got >= 2*tests { // the ring and exchanges add a few
+		t.Errorf("%d connections for %d tests", got, tests)
+	}
+}
