@@ -12,6 +12,7 @@ import (
 	"heartbeat/gossip/internal/component"
 	"heartbeat/gossip/internal/links/link"
 	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
 // host is a node without a network.
@@ -23,6 +24,7 @@ type host struct {
 
 func (*host) Name() string                  { return "n1" }
 func (*host) Started() time.Time            { return time.Unix(1e9, 0) }
+func (*host) View() *membership.View        { return new(membership.View) }
 func (*host) Known() int                    { return 3 }
 func (*host) Go(func(context.Context)) bool { return false }
 func (h *host) Emit(e component.Event)      { h.events = append(h.events, e) }

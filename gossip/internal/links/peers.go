@@ -379,12 +379,24 @@ func (m *Monitor) emitLink(o link.Observation) {
 	})
 }
 
+// supersededByFailure reports whether the record is that of a blocked protocol, and its member has been lost since.
+// The member answered by the other protocol then, so the record does not explain the loss.
+func (p *peer) supersededByFailure(view *membership.View) bool {
+	probesPassed := p.State.Selective() || p.State == link.UDPBlocked
+	if !probesPassed {
+		return false
+	}
+	member, _ := view.Member(p.Peer)
+	return isLost(member) && p.At.Before(member.Since.Add(2*firstAnswer)) // a test may have been under way
+}
+
 // observations returns the links on record.
 func (m *Monitor) observations() (all []link.Observation) {
+	view := m.host.View()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range m.peers {
-		if p.State != 0 && !m.outdatedLocked(p.State) {
+		if p.State != 0 && !m.outdatedLocked(p.State) && !p.supersededByFailure(view) {
 			all = append(all, p.Observation)
 		}
 	}
@@ -393,11 +405,12 @@ func (m *Monitor) observations() (all []link.Observation) {
 
 // Confirmed returns this node's confirmed link problems by peer.
 func (m *Monitor) Confirmed() map[string]link.State {
+	view := m.host.View()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	states := make(map[string]link.State)
 	for name, p := range m.peers {
-		if p.reported != 0 && !m.outdatedLocked(p.reported) {
+		if p.reported != 0 && !m.outdatedLocked(p.reported) && !p.supersededByFailure(view) {
 			states[name] = p.reported
 		}
 	}
