@@ -174,8 +174,25 @@ func portClosed(d *Detector, helpers []netip.AddrPort) bool {
 		if !slices.ContainsFunc(listed, func(m wire.Listed) bool { return m.Name == d.cfg.Name && (before == 0 || !m.Live) }) {
 			continue
 		}
-		_, known := d.pingedAt(d.Address(), helpers) // a partition may have just ended
-		return !known && arrivals(d) == before
+		return staysSilent(d, helpers, before)
+	}
+	return false
+}
+
+// firstProbeWithin is how many probe intervals the members get to probe a newcomer, and to fall back to TCP.
+const firstProbeWithin = 3
+
+// staysSilent asks the helpers again, because a partition may have just ended. A newcomer keeps asking for a while:
+// where only TCP passes, nothing arrives until a member has missed it by UDP.
+func staysSilent(d *Detector, helpers []netip.AddrPort, arrived uint64) bool {
+	began := time.Now()
+	for d.ctx.Err() == nil {
+		if _, known := d.pingedAt(d.Address(), helpers); known || arrivals(d) != arrived {
+			return false
+		}
+		if !d.newcomer() || time.Since(began) >= firstProbeWithin*d.cfg.ProbeInterval {
+			return true
+		}
 	}
 	return false
 }

@@ -102,3 +102,24 @@ func TestDrainAndElectionWithTCPAlone(t *testing.T) {
 	agents[0].succeed("lead", "run", "db", "--", "true")
 	eventually(t, agents[0].says(0, "services web", "draining"))
 }
+
+// With so short a timeout, the test of the address always ends before the first member connects.
+func TestRestartWithTCPAloneGivesNoWarning(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	hosts, _ := l.launchAll(2)
+	h := l.host("10.9.0.3/24")
+	n3 := h.launch("n3", seed1, "PROBE_INTERVAL=3s", "PROBE_TIMEOUT=50ms")
+	eventually(t, n3.says(0, "health --ready"))
+	for _, h := range append(hosts, h) {
+		h.filterInput("meta l4proto udp drop")
+	}
+	if err := n3.stop(); err != nil {
+		t.Fatal(err)
+	}
+	n3.start()
+	eventually(t, n3.says(0, "health --ready"))
+	if strings.Contains(n3.output(), "cannot reach this node") {
+		t.Error("n3 has warned that its port is closed")
+	}
+}
