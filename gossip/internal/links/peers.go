@@ -191,7 +191,7 @@ func (m *Monitor) sweep(now time.Time) {
 	}
 }
 
-// startDueTest begins the background test that has waited longest.
+// startDueTest begins the background test that is most urgent.
 func (m *Monitor) startDueTest(now time.Time) {
 	var due []peer
 	m.mu.Lock()
@@ -207,7 +207,7 @@ func (m *Monitor) startDueTest(now time.Time) {
 	if len(due) == 0 {
 		return
 	}
-	slices.SortFunc(due, func(a, b peer) int { return a.due.Compare(b.due) })
+	slices.SortFunc(due, compareUrgency)
 	view := m.host.View()
 	spacing := m.cutSpacing(view)
 	for _, p := range due {
@@ -238,6 +238,19 @@ func (m *Monitor) startDueTest(now time.Time) {
 			return
 		}
 	}
+}
+
+// compareUrgency puts the test that has waited longest first, except for one that would confirm blocked UDP. Such tests
+// are far apart, so events and metrics would otherwise wait for many minutes.
+func compareUrgency(a, b peer) int {
+	confirms := func(p peer) bool { return p.State == link.UDPBlocked && p.reported != p.State }
+	switch {
+	case confirms(a) == confirms(b):
+		return a.due.Compare(b.due)
+	case confirms(a):
+		return -1
+	}
+	return 1
 }
 
 // inTrouble reports whether the member is failed, or has just been suspect although no cut link explains that.

@@ -150,3 +150,17 @@ func TestRepairOfUDPResumesTests(t *testing.T) {
 		}
 	}
 }
+
+func TestBlockedUDPIsConfirmedBeforeOtherLinksAreTested(t *testing.T) {
+	blocked, now := link.Observation{State: link.UDPBlocked}, time.Now()
+	want := []peer{
+		{Observation: blocked, due: now},
+		{due: now.Add(-time.Minute)},
+		{Observation: blocked, reported: link.UDPBlocked, due: now.Add(-time.Second)},
+	}
+	for i := range want[1:] {
+		if compareUrgency(want[i], want[i+1]) >= 0 || compareUrgency(want[i+1], want[i]) <= 0 {
+			t.Errorf("test %d is not before test %d", i, i+1)
+		}
+	}
+}
