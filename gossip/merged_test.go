@@ -2,11 +2,13 @@ package gossip
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"heartbeat/gossip/internal/swim/heal"
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
@@ -90,4 +92,55 @@ func TestWhenTwoClustersBecomeOneAllAreTold(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMergeOutlastsARestart(t *testing.T) {
+	intended := wire.Merged{Sought: "a", Found: "b", Size: 3, By: "c", Via: wire.ViaCommand}
+	accident := wire.Merged{Sought: "a", Found: "b", Size: 3, By: "b", Via: wire.ViaSeed, ID: 1}
+	hear := func(n *Node, notice wire.Merged) {
+		message, _ := wire.Encode(&notice)
+		n.detector.Receive(message)
+	}
+	for name, c := range map[string]struct {
+		down  time.Duration
+		opts  ResumeOptions
+		then  *wire.Merged // is still being gossiped
+		shown bool
+	}{
+		"after a minute":          {down: time.Minute, shown: true},
+		"the same notice":         {down: time.Minute, then: &intended, shown: true},
+		"the other side's notice": {then: &accident, shown: true},
+		"after an hour":           {down: time.Hour},
+		"in a new cluster":        {opts: ResumeOptions{NewCluster: true}},
+	} {
+		runVirtual(t, name, func(t *testing.T) {
+			first := start(t, quick("n1"))
+			hear(first, intended)
+			before, saved := fmt.Sprint(first.Problems()), first.Checkpoint()
+			first.Close()
+			time.Sleep(c.down)
+			second := start(t, quick("n1"))
+			if _, err := second.Resume(saved, c.opts); err != nil {
+				t.Fatal(err)
+			}
+			if c.then != nil {
+				hear(second, *c.then)
+			}
+			after := fmt.Sprint(second.Problems())
+			if strings.Contains(after, "clusters_joined") != c.shown || (c.shown && after != before) {
+				t.Errorf("the problems were %s, and are %s", before, after)
+			}
+			if why := told(t, second, true); why != "" {
+				t.Errorf("a second event: %s", why)
+			}
+		})
+	}
+	runVirtual(t, "it has missed the first notice", func(t *testing.T) {
+		nodes := cluster(t, 2, nil)
+		nodes[0].detector.RestoreMerge(intended, time.Now())
+		nodes[0].detector.AnnounceMerge(accident)
+		if why := told(t, nodes[1], false); !strings.Contains(why, "by a join command") {
+			t.Errorf("n2 was told: %s", why)
+		}
+	})
 }

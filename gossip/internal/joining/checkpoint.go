@@ -45,6 +45,8 @@ type checkpoint struct {
 	Joins     JoinHistory `json:"joins,omitzero"`
 	// AsOf is set while the lists include members of an earlier run: it is when that run ended.
 	AsOf time.Time `json:"as_of,omitzero"`
+	// Merge is set while status shows a merge.
+	Merge *savedMerge `json:"merge,omitempty"`
 }
 
 // returning is what a node needs for its readmission.

@@ -112,3 +112,31 @@ func (w *Watcher) sendClaim(to string, c claim) {
 	w.host.Overdue(to)
 	w.host.Send(to, topic, pack.Encode(message{Merge: &c}))
 }
+
+// savedMerge is a wire.Merged in a checkpoint, with the time of its arrival.
+type savedMerge struct {
+	At     time.Time `json:"at"`
+	ID     uint64    `json:"id,string"`
+	Sought string    `json:"sought"`
+	Found  string    `json:"found"`
+	Size   uint32    `json:"size"`
+	By     string    `json:"by"`
+	Via    string    `json:"via,omitempty"`
+}
+
+// mergeToSave returns nil unless status shows a merge.
+func (j *Joiner) mergeToSave() *savedMerge {
+	m, _, at := j.detector.LastMerge()
+	if time.Since(at) >= mergeShown {
+		return nil
+	}
+	return &savedMerge{At: at.UTC(), ID: m.ID, Sought: m.Sought, Found: m.Found, Size: m.Size, By: m.By, Via: m.Via}
+}
+
+// restoreMerge ignores a time in the future, which would hide further merges until the clock has caught up.
+func (j *Joiner) restoreMerge(m *savedMerge) {
+	if m == nil || m.At.After(time.Now()) {
+		return
+	}
+	j.detector.RestoreMerge(wire.Merged{ID: m.ID, Sought: m.Sought, Found: m.Found, Size: m.Size, By: m.By, Via: m.Via}, m.At)
+}

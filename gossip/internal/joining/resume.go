@@ -39,8 +39,9 @@ func (j *Joiner) Resume(data []byte, opts ResumeOptions) ([]membership.Member, e
 		c.Returning = &returning{Unaware: c.failedNames()}
 	}
 	if opts.NewCluster {
-		c.Stable, c.Returning = nil, nil
+		c.Stable, c.Returning, c.Merge = nil, nil, nil
 	}
+	j.restoreMerge(c.Merge)
 	carry.resume(c, j.cfg.Name, opts)
 	if len(carry.earlier) > 0 {
 		j.expectLastRun(c)

@@ -60,6 +60,7 @@ func (j *Joiner) Checkpoint() []byte {
 	c.Node = j.cfg.Name
 	c.Cluster = j.cfg.Cluster
 	c.Joins = j.JoinHistory()
+	c.Merge = j.mergeToSave()
 	c.addProcesses(j.detector.Departures())
 	return c.encode()
 }

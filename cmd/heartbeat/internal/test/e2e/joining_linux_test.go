@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -286,6 +287,16 @@ func TestEveryMergeIsReported(t *testing.T) {
 				eventually(t, a.says(code, "status -o json", problem))
 				eventually(t, a.says(0, "events --since 1h --kind merged", "have merged"))
 			}
+			for _, a := range append(agents, test1, test2) { // so that none repeats its notice
+				if err := a.stop(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			test1.start()
+			eventually(t, func() error {
+				status, err := test1.client.Status(t.Context())
+				return errors.Join(err, contains(fmt.Sprint(status), problem))
+			})
 		})
 	}
 }
