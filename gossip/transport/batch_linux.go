@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"runtime"
 	"strconv"
 	"syscall"
 	"unsafe"
@@ -47,7 +48,13 @@ func newBatchReader(conn *net.UDPConn) (*batchReader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("accessing the UDP socket: %w", err)
 	}
-	r := &batchReader{raw: raw, bufs: make([]byte, batchSize*maxPacket)}
+	// On the heap, the collector would count these mostly untouched pages as live, and allow that much more garbage.
+	bufs, err := unix.Mmap(-1, 0, batchSize*maxPacket, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return nil, fmt.Errorf("allocating the receive buffers: %w", err)
+	}
+	r := &batchReader{raw: raw, bufs: bufs}
+	runtime.AddCleanup(r, func(bufs []byte) { _ = unix.Munmap(bufs) }, bufs)
 	r.call = r.recvmmsg
 	for i := range r.hdrs {
 		r.iovs[i].Base = &r.bufs[i*maxPacket]
@@ -89,7 +96,7 @@ func (r *batchReader) recvmmsg(fd uintptr) bool {
 }
 
 // packet returns the i-th packet of the last read and where it came from, unmapped to IPv4 where it is IPv4. The bytes
-// are valid until the next read.
+// are valid until the next read, and only while r is in use.
 func (r *batchReader) packet(i int) ([]byte, netip.AddrPort) {
 	data := r.bufs[i*maxPacket:][:r.hdrs[i].len]
 	name := &r.names[i]

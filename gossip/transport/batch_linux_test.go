@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"runtime"
 	"testing"
 	"time"
 
@@ -21,5 +22,16 @@ func TestRawCallDoesNotWaitOnABlockingSocket(t *testing.T) {
 	_, errno := transferNow(unix.SYS_RECVMMSG, uintptr(fd), new(mmsghdr), 1)
 	if took := time.Since(began); errno != unix.EAGAIN || took >= timeout {
 		t.Errorf("got %q after %v, want EAGAIN at once", errno, took)
+	}
+}
+
+func TestReceiveBuffersAreOffTheHeap(t *testing.T) {
+	conn := open(t, Config{}).socks.Load().udp
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := newBatchReader(conn)
+	runtime.ReadMemStats(&after)
+	if size := after.TotalAlloc - before.TotalAlloc; err != nil || size >= batchSize*maxPacket {
+		t.Errorf("a reader takes %d bytes of the heap: %v", size, err)
 	}
 }

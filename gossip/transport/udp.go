@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// batchSize packets are read at once; more saves little, and each needs a buffer of maxPacket. The garbage
-	// collector counts those as live even if they are untouched, and allows that much more garbage.
-	batchSize = 4
+	// batchSize packets are read at once; more saves little, and each needs a buffer of maxPacket (untouched pages cost
+	// address space only).
+	batchSize = 16
 	// maxPacket holds the largest UDP payload, 65507 bytes over IPv4.
 	maxPacket = 64 << 10
 	// socketBuffer is what the kernel is asked to hold in each direction: some 1500 full packets. They wait while the
