@@ -44,7 +44,7 @@ type Detector struct {
 	resumption resumption
 	hearsay    atomic.Value // the result of Core.Hearsay, for readers that cannot take mu
 	edits      tableEdits
-	returns    *wait.Worker // runs spreadReturns
+	returns    returnsByTCP
 
 	scheduler *budget.Scheduler
 	inbox     *inbox
@@ -112,7 +112,7 @@ func (d *Detector) Start(hooks Hooks) error {
 	d.hooks = hooks
 	d.buildParts()
 	d.edits.worker = wait.NewWorker(d.Go, d.editTable, nil)
-	d.returns = wait.NewWorker(d.Go, d.spreadReturns, nil)
+	d.returns.worker = wait.NewWorker(d.Go, d.spreadReturns, nil)
 	d.reach.nat = wait.NewWorker(d.Go, d.watchNAT, nil)
 	if err := d.startMemberlist(); err != nil {
 		d.cancel()

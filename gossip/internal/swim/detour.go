@@ -4,10 +4,13 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/base/random"
+	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/swim/probe"
 	"heartbeat/membership"
 )
 
@@ -37,10 +40,17 @@ func (d *Detector) DetourToSuccessor(informed []membership.Target, message []byt
 	})
 }
 
+// returnsByTCP is the state of spreadReturns.
+type returnsByTCP struct {
+	worker *wait.Worker
+	latest atomic.Pointer[string] // the member that has returned last
+}
+
 // noteReturn follows the return of a member that was unreachable or failed. It does not block.
-func (d *Detector) noteReturn() {
+func (d *Detector) noteReturn(member string) {
 	if !d.cfg.CarryInAcks && d.cfg.Verdicts != nil && d.prober.UsesTCP() {
-		d.returns.WakeUp()
+		d.returns.latest.Store(&member)
+		d.returns.worker.WakeUp()
 	}
 }
 
@@ -48,21 +58,26 @@ func (d *Detector) noteReturn() {
 // random member that this takes few hops. memberlist reads no refutation from a stream, so they travel in state
 // exchanges. One exchange carries all returns so far.
 func (d *Detector) spreadReturns(ctx context.Context) (time.Duration, bool) {
-	var to []membership.Target
-	if next, needed := d.prober.SuccessorWithoutUDP(); needed {
-		to = append(to, next)
-	}
-	others := slices.DeleteFunc(d.Others(), func(m membership.Member) bool { return m.State != membership.Alive })
-	for _, m := range random.Some(others, 1) {
-		if d.prober.NeedsTCP(m.Name) {
-			to = append(to, membership.Target{Name: m.Name, Addr: m.Addr})
+	// The member itself sees no return, so it would be a gap in the ring. Suspects stay in it: a host that resumes
+	// accuses the members that it was probing, and those accusations travel with its return.
+	var others []membership.Member
+	for _, m := range d.Others() {
+		if listed(m) && !m.Unreachable && m.Name != *d.returns.latest.Load() {
+			m.State = membership.Alive
+			others = append(others, m)
 		}
 	}
+	next, found := probe.Successor(d.cfg.Name, slices.Values(others))
+	if !found {
+		return 0, true
+	}
+	others = slices.DeleteFunc(others, func(m membership.Member) bool { return m.Name == next.Name })
 	d.AwaitRound()
 	var exchanges sync.WaitGroup
-	for _, t := range slices.Compact(to) {
-		if d.Understands(t.Addr) && d.scheduler.Wait(ctx, budget.Evidence, d.exchangeCost()) {
-			exchanges.Go(func() { _ = d.Exchange(t.Addr) }) // like a lost packet
+	for _, m := range append([]membership.Member{next}, random.Some(others, 1)...) {
+		needed := d.prober.NeedsTCP(m.Name) && d.Understands(m.Addr)
+		if needed && d.scheduler.Wait(ctx, budget.Evidence, d.exchangeCost()) {
+			exchanges.Go(func() { _ = d.Exchange(m.Addr) }) // like a lost packet
 		}
 	}
 	exchanges.Wait()

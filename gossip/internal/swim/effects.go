@@ -34,7 +34,7 @@ func (d *Detector) apply(effect membership.Effect) {
 			d.outbox.Withdraw(m.Name)
 		}
 		if m.State == membership.Alive && e.Change.Before == membership.Failed {
-			d.noteReturn()
+			d.noteReturn(m.Name)
 		}
 		if m.State != membership.Suspect {
 			d.endInquiry(m.Name)
@@ -49,7 +49,7 @@ func (d *Detector) apply(effect membership.Effect) {
 			d.tap.Settle(e.Member)
 		}
 		if e.Member.State == membership.Alive {
-			d.noteReturn()
+			d.noteReturn(e.Member.Name)
 		}
 		if d.cfg.VerifyNames {
 			d.doubt(e.Member)
@@ -87,7 +87,7 @@ func (d *Detector) apply(effect membership.Effect) {
 			d.hooks.OnRoute()
 		}
 	case membership.ProbationBegan:
-		d.noteReturn()
+		d.noteReturn(e.Subject)
 		d.Go(func(context.Context) { d.logProbation(e) })
 	case membership.Listen:
 		if at := d.tap.LastHeard(e.Subject.Name, e.Subject.Addr); !at.IsZero() {
