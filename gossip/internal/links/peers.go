@@ -194,6 +194,7 @@ func (m *Monitor) sweep(now time.Time) {
 // startDueTest begins the background test that is most urgent.
 func (m *Monitor) startDueTest(now time.Time) {
 	var due []peer
+	retestsUDP := false // its outcome decides when the next test may begin
 	m.mu.Lock()
 	requested := m.probing || now.Sub(m.checkedAt) < checkTimeout/2 // those tests share the budget, and go first
 	if m.testing < maxTesting && !requested && !now.Before(m.restAt) {
@@ -201,10 +202,11 @@ func (m *Monitor) startDueTest(now time.Time) {
 			if !p.due.IsZero() && !p.testing && !p.due.After(now) {
 				due = append(due, *p)
 			}
+			retestsUDP = retestsUDP || (p.testing && p.State == link.UDPBlocked)
 		}
 	}
 	m.mu.Unlock()
-	if len(due) == 0 {
+	if len(due) == 0 || retestsUDP {
 		return
 	}
 	slices.SortFunc(due, compareUrgency)

@@ -164,3 +164,22 @@ func TestBlockedUDPIsConfirmedBeforeOtherLinksAreTested(t *testing.T) {
 		}
 	}
 }
+
+// stalledHost runs no test that its monitor starts.
+type stalledHost struct{ udpOnlyHost }
+
+func (stalledHost) Go(func(context.Context)) bool { return true }
+
+func TestLinkWithoutUDPIsRetestedAlone(t *testing.T) {
+	for state, want := range map[link.State]int{link.UDPBlocked: 1, link.Lossy: 2} {
+		host := stalledHost{udpOnlyHost{idleHost{view: viewOf(t, "a", "b")}}}
+		m := Component(host, Config{ProbeInterval: time.Second}).API.(*Monitor)
+		for _, name := range []string{"a", "b"} {
+			m.record(link.Observation{Peer: name, State: state, At: time.Now()}, false)
+			m.startDueTest(time.Now().Add(time.Minute))
+		}
+		if m.testing != want {
+			t.Errorf("%v: %d tests run at once, want %d", state, m.testing, want)
+		}
+	}
+}
