@@ -114,7 +114,7 @@ func (l *lineage) succeed() {
 			continued = len(runs)
 		}
 		runs = append(runs, l.last.Names)
-		l.returned = l.returned || slices.Contains(l.last.Names[1:], l.self) // a rename sets the sessions aside
+		l.returned = l.returned || slices.Contains(l.last.Names[1:], l.self) // 0.9.0 sets sessions aside at a rename
 	}
 	if continued >= 0 {
 		for _, former := range runs[continued] {
