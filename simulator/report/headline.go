@@ -95,9 +95,10 @@ func detectedAllCrashes(r *result.Result) bool {
 }
 
 // misjudgedSplit reports whether a run detected no split, only part of one, or one that was too brief for a verdict.
+// A fifth of the verdicts may be missing, as the table then says: a minority is slow to reach its last ones.
 func misjudgedSplit(run oracle.RunResult) bool {
 	detected := slices.DeleteFunc(slices.Clone(run.Partitions), func(p oracle.Partition) bool { return p.Detected == 0 })
-	inPart := slices.ContainsFunc(detected, func(p oracle.Partition) bool { return p.Undetected > 0 })
+	inPart := slices.ContainsFunc(detected, func(p oracle.Partition) bool { return 4*p.Undetected > p.Detected })
 	return len(detected) == 0 || inPart || run.Verdicts.Brief > 0
 }
 

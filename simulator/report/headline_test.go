@@ -16,6 +16,7 @@ func TestHeadlineClaimsOnlyADetectedSplit(t *testing.T) {
 		want       string
 	}{
 		"a blip, then a split":       {[]oracle.Partition{{Undetected: 8}, {Detected: 12}}, 0, detected},
+		"one verdict is missing":     {[]oracle.Partition{{Detected: 11, Undetected: 1}}, 0, detected},
 		"only one side noticed":      {[]oracle.Partition{{Detected: 6, Undetected: 6}}, 0, some},
 		"verdicts after the repair":  {[]oracle.Partition{{Undetected: 12}}, 0, some},
 		"verdicts in a brief outage": {[]oracle.Partition{{Detected: 12}}, 12, some},

@@ -244,12 +244,13 @@ func (pl plane) table(columns []*armColumn) *grid {
 	return t
 }
 
-// outgrowsExpectations reports whether a sweep adds so much loss to a scenario without faults, such as idle, that its
-// expectations tell no point from another.
+// outgrowsExpectations reports whether a sweep adds so much loss to the scenario idle that its expectations, which
+// assume none, tell no point from another. Those of any other scenario may have been written for that loss.
 func outgrowsExpectations(s *result.Sweep) bool {
 	applies := func(p result.Arm) bool {
 		sc := &p.Result.Scenario
-		return !sc.Lossy || len(sc.Bands) > 0 || p.Result.Holds()
+		lossyIdle := sc.Name == "idle" && sc.Lossy && len(sc.Bands) == 0
+		return !lossyIdle || p.Result.Holds()
 	}
 	return slices.ContainsFunc(s.Parameters, isLoss) && !slices.ContainsFunc(s.Points, applies)
 }

@@ -101,6 +101,7 @@ func lossSweep(falseRuns ...int) *result.Sweep {
 	}}
 	for i, n := range falseRuns {
 		p := sweepPoint(fmt.Sprint("p", i), "", 12, n)
+		p.Result.Scenario.Name = "idle"
 		p.Result.Scenario.Lossy = true
 		p.Result.Checks = []oracle.Outcome{{Expected: "no false positive", Holds: n == 0}}
 		s.Points = append(s.Points, p)
@@ -109,13 +110,18 @@ func lossSweep(falseRuns ...int) *result.Sweep {
 }
 
 func TestSweepOfArms(t *testing.T) {
+	own := lossSweep(1, 1, 12, 1)
+	for _, p := range own.Points {
+		p.Result.Scenario.Name = "our-wan"
+	}
 	for want, s := range map[string]*result.Sweep{
 		"False positives at 40% loss: memberlist 12, heartbeat 0\n":                 lossSweep(1, 0, 12, 0),
 		"False positives at 40% loss: memberlist 12, heartbeat 9 (may be chance)\n": lossSweep(0, 0, 12, 9),
 		"False positives at 20% loss: memberlist 0, heartbeat 11\n":                 lossSweep(0, 11, 12),
 		"from 0 with p0, p1 to 12 with p2, p3\n":                                    lossSweep(0, 0, 12, 12),
 		"no false positive: does not hold with p2\n":                                lossSweep(0, 0, 12, 0),
-		"--details checks the scenario's expectations.\nAdd":                        lossSweep(1, 1, 12, 1),
+		"so only --details shows them.\nAdd":                                        lossSweep(1, 1, 12, 1),
+		"no false positive: does not hold":                                          own,
 	} {
 		var got strings.Builder
 		if err := TerminalSweep(&got, s, Options{}); err != nil || !strings.Contains(got.String(), want) {

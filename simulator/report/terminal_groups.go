@@ -246,7 +246,7 @@ func TerminalSweep(w io.Writer, sw *result.Sweep, opts Options) error {
 	}
 	if outgrowsExpectations(sw) && !opts.Details {
 		expectations = nil
-		s.words(0, &styleDim, "Loss is this sweep's only fault; --details checks the scenario's expectations.")
+		s.words(0, &styleDim, "The expectations of idle assume no loss, so only --details shows them.")
 	}
 	s.arms(sw.Points, expectations, opts)
 	return s.flush(w)
