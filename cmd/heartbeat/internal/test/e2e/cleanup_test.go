@@ -18,7 +18,7 @@ func TestCleanUpRecipeSparesAMinority(t *testing.T) {
 	}
 	_, section, _ := strings.Cut(string(page), "### Remove many hosts")
 	recipe := strings.TrimPrefix(strings.Split(section, "```")[1], "sh")
-	agents := startCluster(t, 3)
+	agents := startCluster(t, 3, "NODE_TAGS=condition=degraded") // a tag must not pass for the condition
 	n1 := agents[0]
 	cleanUp := func() string {
 		cmd := exec.Command("sh", "-c", recipe)
