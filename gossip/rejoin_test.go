@@ -177,3 +177,25 @@ func TestSkippedResumeIsHarmless(t *testing.T) {
 		}
 	})
 }
+
+func TestRejoinWithOtherSeedsDoesNotFallBack(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 3, time.Minute)
+		r.stop(0)
+		time.Sleep(time.Minute)
+		n := r.start("n1", hostAddr(0), false)
+		defer n.Close()
+		members, err := n.Resume(r.saved[0].checkpoint, gossip.ResumeOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, timeout := range []time.Duration{time.Second, 5 * time.Second} { // the first ends before the fallback
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			result, err := n.Rejoin(ctx, []string{hostAddr(10 + i)}, members, nil)
+			cancel()
+			if err == nil {
+				t.Errorf("call %d joined the former cluster through %v", i+1, result.Joined)
+			}
+		}
+	})
+}

@@ -79,3 +79,12 @@ func TestChurnDropsTheOldestOutages(t *testing.T) {
 		}
 	}
 }
+
+func TestOutageOfMostMembersNamesThisSide(t *testing.T) {
+	var outages Outages
+	old, cut := series("w", 2, 2, 0, 0, Member{Silent: true}), series("c", 3, 3, 400, 0, Member{Silent: true})
+	got := outages.Update(slices.Concat([]Member{{Name: "n1"}}, old, cut))
+	if len(got) != 2 || len(got[0].Side) > 0 || !slices.Equal(got[1].Side, []string{"n1"}) {
+		t.Errorf("want an old failure, and then n1 cut off: %+v", got)
+	}
+}
