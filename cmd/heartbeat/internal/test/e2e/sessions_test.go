@@ -309,11 +309,12 @@ func TestReleasesAreDelivered(t *testing.T) {
 		"the node dies while releases are queued": func(t *testing.T) {
 			c := newSessionCluster(t, 3)
 			n1 := c.agents[0]
-			kill := c.releaser(n1, "--", "sh", "-c", "sleep 0.2; "+recordRelease)
 			c.releaser(c.agents[1])
 			c.releaser(c.agents[2])
 			c.open(n1, 100, 2*time.Second)
+			// Each acknowledgment changes a shard, so with a releaser on n1 this could last until the queue is empty.
 			c.awaitMetric(n1, "pages_unsafe", 0)
+			kill := c.releaser(n1, "--", "sh", "-c", "sleep 0.2; "+recordRelease)
 			said(t, &agent{t: t, home: c.dir}, "released", 10)
 			kill()
 			c.crash(n1)
