@@ -149,9 +149,6 @@ func (n *node) Peers() Peers {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
 	p := Peers{Version: n.cluster.version, Up: slices.Sorted(maps.Keys(n.cluster.nodes)), Down: maps.Clone(n.cluster.down), CutOff: n.cluster.cutOff}
-	if !n.cluster.noZones[n.name] {
-		p.Zones = maps.Clone(n.cluster.zones)
-	}
 	if n.stale != "" {
 		p.Up = slices.DeleteFunc(p.Up, func(name string) bool { return name == n.stale })
 		p.Down[n.stale] = time.Now().Add(-time.Hour)
@@ -160,6 +157,15 @@ func (n *node) Peers() Peers {
 		clear(p.Down)
 	}
 	return p
+}
+
+func (n *node) Zones() map[string]string {
+	n.cluster.mu.Lock()
+	defer n.cluster.mu.Unlock()
+	if n.cluster.noZones[n.name] {
+		return nil
+	}
+	return maps.Clone(n.cluster.zones)
 }
 
 func (n *node) Process(name string) uint32 {

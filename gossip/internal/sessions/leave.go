@@ -104,7 +104,7 @@ func (k *Manager) placeReplicas() {
 	if k.leave.refusal != nil {
 		k.view.holders = k.view.placement.With(slices.DeleteFunc(slices.Clone(k.view.Up), func(name string) bool {
 			return name == k.self || k.leaves(name)
-		}), k.view.Zones)
+		}), k.view.zones)
 	}
 	if k.replication.sender.Choose(k.view.holders) {
 		k.replication.sendBy(time.Now())

@@ -16,6 +16,7 @@ type still struct{ peers Peers }
 
 func (s *still) Go(func(context.Context)) bool             { return false }
 func (s *still) Peers() Peers                              { return s.peers }
+func (s *still) Zones() map[string]string                  { return nil }
 func (s *still) Process(string) uint32                     { return 1 }
 func (s *still) ExpectAnswer(string) bool                  { return false }
 func (s *still) Overdue(string)                            {}

@@ -24,6 +24,8 @@ type Node interface {
 	Go(f func(context.Context)) bool
 	// Peers are the members as the node sees them.
 	Peers() Peers
+	// Zones returns the zones of the members that have one. It is not part of Peers, which runs after every open.
+	Zones() map[string]string
 	// Process is a number of a member's process, another one after each start; 0 when it is not known.
 	Process(name string) uint32
 	// SendLetter sends a member a letter. It may be lost.

@@ -14,7 +14,7 @@ type reopens struct {
 	next    time.Time // the earliest time for the next batch
 }
 
-// hastenReopens has new epochs replicated, or saved if there is no replica. It returns when to call it again.
+// hastenReopens has new epochs replicated and saved. It returns when to call it again.
 func (k *Manager) hastenReopens(now time.Time) time.Time {
 	if !k.reopens.waiting {
 		return time.Time{}
@@ -23,10 +23,11 @@ func (k *Manager) hastenReopens(now time.Time) time.Time {
 		return k.reopens.next
 	}
 	k.reopens = reopens{next: now.Add(reopenGap)}
-	if len(k.view.Up) > 1 {
-		k.replication.sendBy(now)
-	} else if s := k.store.Load(); s != nil {
-		s.commitNow()
+	k.replication.sendBy(now)
+	if s := k.store.Load(); s != nil {
+		if _, err := s.status(); err == nil { // a full disk keeps its pause, because each retry rewrites the file
+			s.commitNow()
+		}
 	}
 	return time.Time{}
 }

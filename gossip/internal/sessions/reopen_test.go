@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,4 +51,53 @@ func TestNewEpochSurvivesACrash(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNewEpochSurvivesACrashOfAllAgents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterWith(3, testConfig, t.TempDir())
+		defer c.end()
+		open(t, c.nodes["n1"], "a", time.Hour)
+		time.Sleep(3 * time.Second)
+		open(t, c.nodes["n1"], "a", time.Hour)
+		stored, _ := c.nodes["n1"].Get("a")
+		time.Sleep(100 * time.Millisecond)
+		c.end()
+		if restored, _ := c.start("n1").Get("a"); restored.Epoch != stored.Epoch {
+			t.Errorf("the restored epoch is %d, want %d", restored.Epoch, stored.Epoch)
+		}
+	})
+}
+
+func TestRepeatedOpensDoNotHastenAFailingStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterWith(1, testConfig, t.TempDir())
+		defer c.end()
+		if err := os.MkdirAll(c.file("n1")+"/in-the-way", 0o700); err != nil {
+			t.Fatal(err)
+		}
+		for range 50 {
+			open(t, c.nodes["n1"], "a", time.Hour)
+			time.Sleep(reopenGap)
+		}
+		if failures := c.nodes["n1"].Stats().StoreErrors; failures != 1 {
+			t.Errorf("%d commits failed in a second, want 1", failures)
+		}
+	})
+}
+
+func TestRepeatedOpensShareMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(2)
+		defer c.end()
+		for range 200 {
+			open(t, c.nodes["n1"], "a", time.Hour)
+			time.Sleep(time.Millisecond)
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.sent > 20 {
+			t.Errorf("200 opens in 200 ms took %d messages, want about 10", c.sent)
+		}
+	})
 }

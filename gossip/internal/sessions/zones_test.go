@@ -107,3 +107,18 @@ func TestNodesThatIgnoreZonesCostNoCopy(t *testing.T) {
 		})
 	}
 }
+
+func TestShardIsUnsafeUntilAnotherZoneHasIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(6)
+		defer c.end()
+		c.setZones("aaaaab")
+		c.see(func() { c.mute = "n6" })
+		openMany(t, c.nodes["n1"], 20, time.Hour)
+		all := c.nodes["n1"].Stats().Unsafe
+		time.Sleep(2 * time.Second)
+		if unsafe := c.nodes["n1"].Stats().Unsafe; unsafe == 0 || unsafe != all {
+			t.Errorf("%d of %d shards are unsafe, although only one zone has them", unsafe, all)
+		}
+	})
+}
