@@ -91,7 +91,8 @@ func (k *Manager) restoreStore(replay *session.Replay, h header, whole bool) {
 		replay.Incomplete()
 	}
 	k.recovery.origins.AddStore(replay, h.Table)
-	if k.copies.Restore(time.Now(), replay) {
+	owners := k.copies.Restore(time.Now(), replay)
+	if slices.ContainsFunc(owners, func(name string) bool { return !slices.Contains(h.FormerNames, name) }) {
 		// Until it has rejoined, the node would take every owner for failed.
 		k.recovery.quorum = max(h.Members/2+1, 2)
 		k.recovery.formerPeers = h.Peers

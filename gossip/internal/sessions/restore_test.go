@@ -46,6 +46,24 @@ func TestRenamedHostsReleaseTheirSessions(t *testing.T) {
 	}
 }
 
+func TestLoneHostRestartsSoonAfterItsRename(t *testing.T) {
+	for _, last := range []string{"web", "db"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newClusterWith(1, testConfig, t.TempDir())
+			defer c.end()
+			openMany(t, c.nodes["n1"], 20, time.Hour)
+			c.rename(t, 1, "n", "web")
+			open(t, c.nodes["web1"], "a", time.Hour)
+			c.rename(t, 1, "web", last)
+			open(t, c.nodes[last+"1"], "a", time.Hour)
+			time.Sleep(time.Minute)
+			if released := len(c.released(session.Lost)); released != 20 {
+				t.Errorf("%s1 released %d of 20 sessions", last, released)
+			}
+		})
+	}
+}
+
 func TestHostReturnsToItsFormerName(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		for away, want := range map[time.Duration]int{time.Second: 20, time.Minute: 0} {

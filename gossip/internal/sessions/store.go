@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,6 +40,7 @@ type header struct {
 	Clean         bool     // the process stopped after this commit
 	Members       int      // that were up when the node was last in a majority
 	Peers         []uint32 // the others among them, from hashOthers; releases up to 0.9.0 drop it
+	FormerNames   []string // of this node, while it has their sessions; releases up to 0.9.0 drop it
 	ReleaserSeen  int64
 
 	Table  session.Position   // the state that was committed
@@ -105,6 +107,7 @@ func (k *Manager) OpenStore(path, cluster string) error {
 	fresh := k.copies.Live() == 0
 	if s.last.Node != k.self {
 		replay.Rename(s.last.Node, k.self, s.last.Table, found)
+		s.last.FormerNames = append(s.last.FormerNames, s.last.Node)
 		s.last.Node = k.self
 		fresh = false // so the file is rewritten
 	}
@@ -227,6 +230,9 @@ func (s *store) commit(final bool) error {
 	h := s.last
 	h.Clean = final
 	h.Members, h.Peers = k.view.members, k.view.peers
+	h.FormerNames = slices.DeleteFunc(slices.Clone(h.FormerNames), func(name string) bool {
+		return k.view.isUp(name) || !slices.Contains(k.copies.Owners(), name) // another host may take the name
+	})
 	if seen := k.releasers.seen.UnixMilli(); seen > h.ReleaserSeen+time.Hour.Milliseconds() {
 		h.ReleaserSeen = seen
 	}

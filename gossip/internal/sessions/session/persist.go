@@ -201,7 +201,6 @@ type Replay struct {
 	owners  map[string]*owner
 	revoked map[string]*revoked
 	merged  merged
-	former  string // this node's name in the store, after Rename
 	Items   int
 }
 
@@ -252,8 +251,8 @@ func (p *Replay) readCopy(r *record) {
 	}
 }
 
-// Restore adds the replayed state to a node's. It reports whether that includes copies of other nodes' shards.
-func (c *Copies) Restore(now time.Time, p *Replay) (copies bool) {
+// Restore adds the replayed state to a node's. It returns the owners of the copies that this includes.
+func (c *Copies) Restore(now time.Time, p *Replay) (owners []string) {
 	for number, page := range p.own {
 		for _, s := range page.Sessions {
 			c.own.TakeBack(now, s) // also above a lowered limit: they were accepted once
@@ -266,12 +265,12 @@ func (c *Copies) Restore(now time.Time, p *Replay) (copies bool) {
 	for name, o := range p.owners {
 		if c.owners[name] == nil && !o.empty() {
 			c.owners[name] = o
-			copies = copies || name != p.former
+			owners = append(owners, name)
 		}
 	}
 	for r := range p.merged.records {
 		c.merged.add(r)
 	}
 	maps.Copy(c.revoked, p.revoked)
-	return copies
+	return owners
 }

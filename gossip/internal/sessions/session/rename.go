@@ -17,7 +17,6 @@ func (p *Replay) Rename(from, to string, at Position, whole bool) {
 	}
 	p.own = p.takeCopiesOf(to)
 	p.owners[from] = former
-	p.former = from
 }
 
 // takeCopiesOf removes the copies of a name to which this node returns, and returns them without the released sessions.
