@@ -279,16 +279,18 @@ func (m *Monitor) cutSpacing(view *membership.View) time.Duration {
 }
 
 // blockedSpacingLocked is the time without background tests after one has found UDP blocked. Like cutSpacing, it leaves
-// the budget to the inquiries, and grows with the cluster only if several links are in doubt.
+// the budget to the inquiries, and grows with the cluster only if several links are in doubt. It stays
+// short until one is confirmed, which events and alerts wait for.
 func (m *Monitor) blockedSpacingLocked(members int) time.Duration {
 	const free, shortest, longest = 2, 10, 60
-	doubted := 0
+	doubted, confirmed := 0, false
 	for _, p := range m.peers {
 		if !p.due.IsZero() {
 			doubted++
 		}
+		confirmed = confirmed || p.reported == link.UDPBlocked
 	}
-	if doubted <= free {
+	if doubted <= free || !confirmed {
 		return shortest * m.cfg.ProbeInterval
 	}
 	return time.Duration(min(max(2*members, shortest), longest)) * m.cfg.ProbeInterval

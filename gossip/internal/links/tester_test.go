@@ -133,6 +133,10 @@ func TestManyLinksWithoutUDPAreTestedRarely(t *testing.T) {
 		for i := range c.doubted {
 			m.noteProbe(fmt.Sprint("n", i), 0, false)
 		}
+		if got := m.blockedSpacingLocked(c.members); got != 10*time.Second {
+			t.Errorf("%+v: the first confirmation waits %v", c, got)
+		}
+		m.peers["n0"].reported = link.UDPBlocked
 		if got := m.blockedSpacingLocked(c.members); got != c.want {
 			t.Errorf("%+v: tests are %v apart", c, got)
 		}
