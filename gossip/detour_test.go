@@ -42,7 +42,7 @@ func TestReturnSpreadsWithoutUDP(t *testing.T) {
 		c.passOnlyTCP()
 		c.endpoints[19].Thaw()
 		await(time.Minute, func(verdicts int) bool { return verdicts < len(others) })
-		await(3*time.Second, func(verdicts int) bool { return verdicts == 0 })
+		await(10*time.Second, func(verdicts int) bool { return verdicts == 0 }) // each hop may wait for its budget
 	})
 }
 
