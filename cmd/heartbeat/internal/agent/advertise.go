@@ -1,21 +1,49 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 
+	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
 )
+
+// checkAdvertise finds a name that would stop the agent's start. Mistakes such as eth0 and 10.0.0.1O have the syntax
+// of a host name, so only a lookup reveals them.
+func checkAdvertise(ctx context.Context, s *config.Settings) error {
+	name := s.Gossip.Advertise
+	if !isName(name) {
+		return nil
+	}
+	addrs, err := cmp.Or[gossip.Resolver](s.Gossip.Resolver, net.DefaultResolver).LookupNetIP(ctx, "ip", name)
+	switch loopback := slices.IndexFunc(addrs, netip.Addr.IsLoopback); {
+	case err != nil:
+		err = fmt.Errorf("%q is not an IP address, and does not resolve: %w; correct it or its records", name, err)
+	case slices.ContainsFunc(addrs, netip.Addr.IsGlobalUnicast):
+	case loopback >= 0:
+		err = checkAdvertisedName(ctx, name, addrs[loopback].Unmap(), s.Seeds)
+	default:
+		err = fmt.Errorf("%q resolves to %v, which other nodes cannot reach; correct it or its records", name, addrs)
+	}
+	if err != nil {
+		return s.Blame("network.advertise", err)
+	}
+	return nil
+}
+
+func isName(advertise string) bool {
+	_, err := netip.ParseAddr(advertise)
+	return advertise != "" && err != nil
+}
 
 // checkAdvertisedName refuses a name that has resolved to loopback if a seed may be on another host. Debian's
 // /etc/hosts, for example, maps the host's own name to 127.0.1.1.
 func checkAdvertisedName(ctx context.Context, name string, resolved netip.Addr, seeds []string) error {
-	_, notAnAddress := netip.ParseAddr(name)
-	isName := name != "" && notAnAddress != nil
-	if !isName || !resolved.IsLoopback() {
+	if !isName(name) || !resolved.IsLoopback() {
 		return nil
 	}
 	for _, seed := range seeds {

@@ -1,8 +1,16 @@
 package agent
 
 import (
+	"context"
+	"errors"
+	"io"
+	"net"
 	"net/netip"
+	"strings"
 	"testing"
+
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/gossip"
 )
 
 func TestAdvertisedNameOnLoopback(t *testing.T) {
@@ -23,5 +31,60 @@ func TestAdvertisedNameOnLoopback(t *testing.T) {
 		if refused := err != nil; refused != c.refused {
 			t.Errorf("%+v: %v", c, err)
 		}
+	}
+}
+
+// fixedAddresses resolves every name to the addresses in its text.
+type fixedAddresses struct {
+	gossip.Resolver
+	text string
+}
+
+func (r fixedAddresses) LookupNetIP(_ context.Context, _, host string) (addrs []netip.Addr, err error) {
+	for text := range strings.FieldsSeq(r.text) {
+		addrs = append(addrs, netip.MustParseAddr(text))
+	}
+	if addrs == nil {
+		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+	}
+	return addrs, nil
+}
+
+func advertising(t *testing.T, name, records string) *config.Settings {
+	t.Helper()
+	s, err := config.Resolve(config.Sources{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.DataDir, s.API.Address = "", ""
+	s.Gossip.Advertise, s.Gossip.Resolver = name, fixedAddresses{text: records}
+	return s
+}
+
+func TestCheckResolvesTheAdvertisedName(t *testing.T) {
+	for _, c := range []struct {
+		name, records, seed string
+		refused             bool
+	}{
+		{"eth0", "", "127.0.0.1", true},
+		{"me", "0.0.0.0", "127.0.0.1", true},
+		{"me", "127.0.1.1", "192.0.2.1", true},
+		{"me", "127.0.1.1", "127.0.0.1", false},
+		{"me", "127.0.1.1 192.0.2.2", "192.0.2.1", false},
+		{"192.0.2.2", "", "192.0.2.1", false},
+		{"", "", "192.0.2.1", false},
+	} {
+		s := advertising(t, c.name, c.records)
+		s.Seeds = []string{c.seed}
+		if _, err := Check(s); (err != nil) != c.refused {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestUnresolvedNameIsAConfigurationError(t *testing.T) {
+	err := Run(t.Context(), Options{Settings: advertising(t, "eth0", ""), Stderr: io.Discard})
+	if _, ok := errors.AsType[*config.Error](err); !ok || !strings.Contains(err.Error(), "eth0") {
+		t.Errorf("got %T: %[1]v", err)
 	}
 }

@@ -198,6 +198,8 @@ func (a *agent) start(ctx context.Context) error {
 // explainStart adds to an error of the node's start what to do about it.
 func explainStart(s *config.Settings, err error) error {
 	switch {
+	case errors.As(err, new(*net.DNSError)):
+		return s.Blame("network.advertise", err)
 	case errors.Is(err, syscall.EADDRINUSE):
 		return s.Blame("network.port", fmt.Errorf("%w; stop that process, or give this agent another network.port (0 picks a free one) or network.bind", err))
 	case errors.Is(err, syscall.EADDRNOTAVAIL), errors.Is(err, transport.ErrNoInterface):

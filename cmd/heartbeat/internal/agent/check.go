@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,7 +24,8 @@ func Check(s *config.Settings) (services.Files, error) {
 	_, keyringErr := loadKeyring(s)
 	_, apiErr := loadSecrets(s)
 	files, servicesErr := services.Read(s)
-	return files, config.Join(keyringErr, apiErr, servicesErr, missingServicesDir(s, files), checkDataDir(s), checkListeners(s))
+	return files, config.Join(keyringErr, apiErr, servicesErr, missingServicesDir(s, files), checkDataDir(s),
+		checkListeners(s), checkAdvertise(context.Background(), s))
 }
 
 // loadKeyring returns nil if encryption is off.
