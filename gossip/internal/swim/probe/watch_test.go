@@ -62,3 +62,16 @@ func TestWatchWakesOnlyForANewSuccessor(t *testing.T) {
 		}
 	})
 }
+
+// The news of a successor's restart may arrive before its old connection ends, so a later change must reveal it.
+func TestAnyChangeWakesAWatchWithoutAConnection(t *testing.T) {
+	r := NewRing(new(watchingNode), health.New(time.Second, time.Second/2), "n1", time.Second, round)
+	r.distance.Store(r.distanceTo("n2") - 1)
+	for _, backingOff := range []bool{false, true} {
+		r.backingOff.Store(backingOff)
+		r.MemberChanged("n2")
+		if woken := len(r.changed) > 0; woken != backingOff {
+			t.Errorf("backing off: %v, woken: %v", backingOff, woken)
+		}
+	}
+}
