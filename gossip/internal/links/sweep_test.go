@@ -26,6 +26,10 @@ func (idleHost) Go(func(context.Context)) bool { return true }
 
 // viewOf returns the view of the node "self" after the peers have joined.
 func viewOf(t *testing.T, peers ...string) *membership.View {
+	return coreOf(t, peers...).View(time.Now())
+}
+
+func coreOf(t *testing.T, peers ...string) *membership.Core {
 	core, err := membership.New(membership.Config{
 		Self: "self", SuspicionLapse: time.Minute, LongestSuspicion: time.Minute, FailedRetention: time.Hour,
 		LeftRetention: time.Hour, MaxMembers: 16, JournalTotal: 64,
@@ -37,7 +41,7 @@ func viewOf(t *testing.T, peers ...string) *membership.View {
 		addr := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(i+1))
 		core.Step(time.Now(), membership.Joined{Name: name, Addr: addr})
 	}
-	return core.View(time.Now())
+	return core
 }
 
 func TestBrokenLinkPromptsTestsOfUnprobedLinks(t *testing.T) {
