@@ -33,6 +33,8 @@ type Node interface {
 	Held() int
 	// Ask pings the addresses with packets that carry no gossip, and calls tell for each answer that arrives in time.
 	Ask(addrs []netip.AddrPort, within time.Duration, tell func(peers.Answer))
+	// NeedsTCP reports whether packets may be unable to reach the member.
+	NeedsTCP(member string) bool
 	// Dial opens a stream to addr.
 	Dial(addr netip.AddrPort, patience time.Duration) (net.Conn, error)
 	// List returns the members of the node at addr without joining it. peers.RefusalOf classifies its error.
@@ -279,7 +281,7 @@ var broadcast = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 func (h *Healer) TryMember(t Target) (reached bool, strangers []netip.AddrPort) {
 	h.attempts.Add(1)
 	before, met := h.node.View(), h.seek(t.Addr)
-	who := h.ask(t.Addr, t.stream)
+	who := h.ask(t.Addr, t.stream || h.node.NeedsTCP(t.Name))
 	if t.saved && !h.cfg.ByName && who != peers.Nobody && who != peers.Stranger {
 		who = h.askSaved(t.Addr, who, before)
 	}

@@ -30,6 +30,7 @@ type world struct {
 	accused  map[string]int               // guarded by mu
 	notes    []membership.Healed          // guarded by mu
 	allowed  func(netip.Addr) bool
+	onlyTCP  bool
 	exchange error // of everybody
 }
 
@@ -81,6 +82,8 @@ func (w *world) Ask(addrs []netip.AddrPort, within time.Duration, tell func(peer
 	}
 	time.Sleep(within)
 }
+
+func (w *world) NeedsTCP(string) bool { return w.onlyTCP }
 
 func (w *world) Dial(addr netip.AddrPort, _ time.Duration) (net.Conn, error) {
 	w.mu.Lock()
@@ -361,6 +364,21 @@ func TestHealerSleepsUntilAFailure(t *testing.T) {
 		time.Sleep(testConfig.Interval * 3 / 2)
 		if h.Stats().Attempts == 0 {
 			t.Error("nobody was tried")
+		}
+	})
+}
+
+func TestEveryAttemptUsesTCPWhereUDPIsBlocked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, onlyTCP := range []bool{false, true} {
+			w := newWorld(t, addrOf(2))
+			w.there[addrOf(2)], w.names[addrOf(2)] = peers.Silent, "n2"
+			w.onlyTCP = onlyTCP
+			cfg := testConfig
+			cfg.Apart = true
+			if reached, _ := New(w, cfg).TryMember(Target{Name: "n2", Addr: addrOf(2)}); reached != onlyTCP {
+				t.Errorf("only TCP is known to pass: %v; the attempt has reached the member: %v", onlyTCP, reached)
+			}
 		}
 	})
 }
