@@ -32,13 +32,13 @@ func (s *Survey) ReadmissionHeadline() string {
 	}
 	slices.Sort(missing)
 	missing = slices.Compact(missing)
-	waiting := fmt.Sprintf("waiting since a stop for %s, which may still be running; ", someOf(missing))
-	if len(missing) > leastFolded {
-		return waiting + "force-leave only those that are gone for good; to list all, run: " + missingCommand
-	}
 	var commands []string
 	for _, name := range missing {
 		commands = append(commands, "heartbeat force-leave "+shellWord(name))
 	}
-	return waiting + "if gone for good, run: " + strings.Join(commands, "; ")
+	if len(commands) > leastFolded {
+		commands = []string{"heartbeat force-leave --state failed"}
+	}
+	return fmt.Sprintf("waiting since a stop for %s, which may still be running; "+
+		"only if known to be gone for good, run: %s", someOf(missing), strings.Join(commands, "; "))
 }
