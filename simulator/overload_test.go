@@ -15,7 +15,8 @@ func TestLoadStaysBounded(t *testing.T) {
 		"capacity seeds=1 cpu=0.6%",
 		"capacity seeds=1 uplink=400kbit", // memberlist alone does not recover
 		"third-dies seeds=1", "third-splits seeds=1",
-		"zone-dies", "zones-apart", "zone-pauses", "bad-cable", "all-slow", "one-slow", "zone-among-slow",
+		"zone-dies", "zones-apart", "zone-pauses", "bad-cable", "all-slow", "all-slow-median",
+		"one-slow", "zone-among-slow",
 	} {
 		t.Run(run, func(t *testing.T) {
 			words := strings.Fields(run)

@@ -10,4 +10,4 @@ timeline:
   - {at: 21s, kill: {nodes: n12, machine: true}}
 expect:
   - {false_positives: {max: 0}}
-  - {detected: {p50: 25s, max: 40s}} # memberlist takes 16 and 22 s, with 23 false positives per run
+  - {detected: {max: 40s}} # memberlist takes 22 s, with 23 false positives per run
