@@ -46,7 +46,9 @@ func TestFailedMembersHaveRowsAndForceLeaveWarnsWithoutAMajority(t *testing.T) {
 	agents[2].signal(syscall.SIGKILL)
 	agents[3].signal(syscall.SIGKILL)
 	eventually(t, n1.sees(2, 2, 0))
-	eventually(t, n1.says(1, "status", "2 problems", "critical  member n3 has failed", "critical  member n4 has failed"))
+	for _, text := range []string{"2 problems", "critical  member n3 has failed", "critical  member n4 has failed"} {
+		eventually(t, n1.shows(text, "status"))
+	}
 	for _, step := range []struct {
 		args  string
 		warns bool

@@ -218,7 +218,7 @@ func TestDeadNamesCrowdOutNothing(t *testing.T) {
 	n2 := l.host("10.9.0.2/24").launch("n2", append(quick, seed1, "SERVICES_DIR="+serviceFile(t,
 		`{name: db, port: 5432, checks: [{tcp: "127.0.0.1:5432"}]}`))...)
 	eventually(t, n2.sees(2, 600, 0))
-	eventually(t, n1.says(1, "status", "600 members ", "have failed", " db "))
+	eventually(t, n1.says(1, "status", "spot-0 has failed", "599 members have failed", " db "))
 
 	atOnce(t, n1.says(0, "force-leave --prune --dry-run spot-1? n*", "10 members would be removed", "spot-19\n"))
 	atOnce(t, n1.says(2, "force-leave --prune", "too few arguments"))

@@ -192,7 +192,7 @@ func TestRenamingAHostBackRestoresItsSessionStore(t *testing.T) {
 	a.start()
 	a.succeed("sessions", "open", "user", "--ttl", "1h")
 	a.restartWith("NODE_NAME=renamed")
-	eventually(t, a.says(1, "status", "sessions.db"))
+	eventually(t, a.says(0, "status", "no problems")) // the store is not set aside
 	a.restartWith("NODE_NAME=n1")
 	atOnce(t, a.says(0, "sessions list", "user"))
 	eventually(t, a.says(0, "status"))
