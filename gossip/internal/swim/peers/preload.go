@@ -39,6 +39,8 @@ func Preload(m *memberlist.Memberlist, members []memberlist.Node, incarnation ui
 	}
 	t.lock.Lock()
 	defer t.lock.Unlock()
+	// Growth by append would leave unused capacity in every simulated node.
+	*t.list = append(make([]*memberEntry, 0, len(*t.list)+len(members)), *t.list...)
 	now := time.Now()
 	for i := range members {
 		member := &members[i]
