@@ -115,7 +115,7 @@ func (carry *carryover) checkpoint(now *membership.View, stable []uint32) checkp
 	}
 	if carry.stayers != nil {
 		c.addLatecomers(view, now)
-		c.Returning = cmp.Or(c.Returning, &returning{Unaware: c.failedNames(), Leaves: LeavesAround(view, now)})
+		c.Returning = cmp.Or(c.Returning, &returning{Unaware: c.unawareNames(view), Leaves: LeavesAround(view, now)})
 	}
 	if c.Returning == nil {
 		for i := range c.Members {
@@ -123,6 +123,15 @@ func (carry *carryover) checkpoint(now *membership.View, stable []uint32) checkp
 		}
 	}
 	return c
+}
+
+// unawareNames returns the members that cannot hear of this node's leave. One on probation is listed as failed, but it
+// runs, and may go on as the cluster.
+func (c checkpoint) unawareNames(view *membership.View) []string {
+	return slices.DeleteFunc(c.failedNames(), func(name string) bool {
+		m, _ := view.Member(name)
+		return m.Probation
+	})
 }
 
 // forgetOutdatedLeaves removes the leaves of the members that have run since. They may have been readmitted.

@@ -39,7 +39,7 @@ func LeavesAround(before, after *membership.View) Leaves {
 		}
 		restored := m.Incarnation == 0 && m.Since.Before(self.FirstSeen)
 		switch was, _ := before.Member(m.Name); {
-		case m.Local, m.ForcedOut, was.State == membership.Failed:
+		case m.Local, m.ForcedOut, was.State == membership.Failed && !was.Probation:
 		case m.State != membership.Left, offset > Together:
 			leaves[m.Name] = Stayed
 		case offset >= -2*shutdown && !restored:
