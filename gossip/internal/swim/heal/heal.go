@@ -289,7 +289,10 @@ func (h *Healer) TryMember(t Target) (reached bool, strangers []netip.AddrPort) 
 	if found, members := met(); found != "" {
 		h.tellMerged(t.Name, found, members, before)
 	}
-	if stranger {
+	// A paused member is silent too. Where UDP is blocked, every attempt finds that silence, so only the planned streams
+	// count. Otherwise all nodes would soon back off, and find the member half a minute after it resumes.
+	inconclusive := who == peers.Silent && !t.stream
+	if stranger && !inconclusive {
 		strangers = []netip.AddrPort{t.Addr}
 	}
 	return reached, strangers

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -381,4 +382,33 @@ func TestEveryAttemptUsesTCPWhereUDPIsBlocked(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestBlockedUDPDoesNotHastenTheBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, test := range []struct {
+			name             string
+			who              peers.Who
+			planned, backoff bool
+		}{
+			{"silence on a further stream", peers.Silent, false, false},
+			{"silence on a planned stream", peers.Silent, true, true},
+			{"a stranger's answer", peers.Stranger, false, true},
+		} {
+			w := newWorld(t, addrOf(2))
+			w.onlyTCP = true
+			w.there[addrOf(2)] = test.who
+			_, strangers := New(hanging{w}, testConfig).TryMember(Target{Name: "n2", Addr: addrOf(2), stream: test.planned})
+			if got := len(strangers) > 0; got != test.backoff {
+				t.Errorf("after %s, the backoff begins: %v, want %v", test.name, got, test.backoff)
+			}
+		}
+	})
+}
+
+// hanging is a world whose peers accept connections, and never answer on them.
+type hanging struct{ *world }
+
+func (hanging) List(netip.AddrPort, time.Duration) ([]wire.Listed, error) {
+	return nil, os.ErrDeadlineExceeded
 }
