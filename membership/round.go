@@ -248,7 +248,7 @@ func (c *Core) joinRound(page roll.Page, sender *row) {
 	}
 	// The smaller side of a partition that has just ended has marked this side silent. A new round discards those
 	// marks.
-	if page.Round != c.rounds.latest.Next() && c.mostlySilent(page, roster) {
+	if page.Round != c.rounds.latest.Next() && c.contradictsView(page, roster) {
 		c.beginRound(page.Round.Fresh(len(roster)), roster)
 		c.invite(sender)
 		return
@@ -262,10 +262,19 @@ func (c *Core) invite(r *row) {
 	c.noteContact(true)
 }
 
-func (c *Core) mostlySilent(page roll.Page, roster []*row) bool {
+// contradictsView reports whether the page's silent members that are alive here outnumber its present ones. Suspect and
+// failed members do not count: on the smaller side of a lasting split every page is mostly silent, so counting them
+// would make its nodes discard each other's rounds.
+func (c *Core) contradictsView(page roll.Page, roster []*row) bool {
 	sheet := newSheet(page.Round, roster)
 	sheet.Merge(page, func(int) {})
-	return sheet.Count(roll.Silent) > sheet.Count(roll.Present)
+	contradicted := 0
+	for i, r := range roster {
+		if sheet.Mark(i) == roll.Silent && r.fact.state == Alive {
+			contradicted++
+		}
+	}
+	return contradicted > sheet.Count(roll.Present)
 }
 
 // noteContact follows a page or an answer. The start of an event and the first return in a round are passed on at once.

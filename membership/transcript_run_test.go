@@ -22,7 +22,8 @@ func (p *player) step(in Input) string {
 }
 
 // run plays the owner and the peers for a while. Timers fire on time. Every half second, the probes end as the argument
-// probes says, and a peer sends its roll if the argument roll gives the mark of the members n2 to n<upto>.
+// probes says, and a peer sends its roll if the argument roll gives the mark of the members n2 to n<upto>. With
+// late, that roll is of the previous round, and with fresh of a new event.
 func (p *player) run(a *arguments) string {
 	span, err := time.ParseDuration(a.name)
 	if err != nil {
@@ -30,6 +31,7 @@ func (p *player) run(a *arguments) string {
 	}
 	result, mark, upTo, differs := a.text("probes", ""), a.text("roll", ""), a.number("upto"), a.flag("differs")
 	late, unmarked := a.flag("late"), a.number("unmarked")
+	fresh := a.flag("fresh")
 	a.done()
 	var out strings.Builder
 	feed := func(in Input) {
@@ -52,6 +54,9 @@ func (p *player) run(a *arguments) string {
 			number := p.core.rounds.latest
 			if late {
 				number -= number.Next() - number
+			}
+			if fresh {
+				number = number.Fresh(len(p.core.rounds.open.roster))
 			}
 			feed(p.page(number, mark, upTo, unmarked, differs))
 		}

@@ -16,7 +16,7 @@ func TestLoadStaysBounded(t *testing.T) {
 		"capacity seeds=1 uplink=400kbit", // memberlist alone does not recover
 		"third-dies seeds=1", "third-splits seeds=1",
 		"zone-dies", "zones-apart", "zone-pauses", "bad-cable", "all-slow", "all-slow-median",
-		"one-slow", "zone-among-slow",
+		"one-slow", "zone-among-slow", "split-beside-a-cut",
 	} {
 		t.Run(run, func(t *testing.T) {
 			words := strings.Fields(run)
