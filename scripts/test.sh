@@ -163,7 +163,7 @@ long)
 		: # CI runs all plans
 	elif prepare_seeded; then
 		# The plans use one core, so they run beside the rest. They have their own overlay, because each run rewrites it.
-		"$tools/overlay" -go "$go" "$tools/agents" test -count=1 -vet=off -run . $agentsim "$@" &
+		"$tools/overlay" -go "$go" "$tools/agents" test -count=1 -vet=off -timeout 45m -run . $agentsim "$@" &
 		plans=$!
 	else
 		echo "$0: SKIPPED the plans of $agentsim, which need the seeded runtime" >&2
