@@ -317,7 +317,8 @@ func TestNoDescriptorsForAWhile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer syscall.Close(fd)
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: uint64(fd) + 1, Max: was.Max}); err != nil {
+	// Any higher limit would let the listener reuse a descriptor that an earlier test closes late.
+	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: 0, Max: was.Max}); err != nil {
 		t.Fatal(err)
 	}
 	restore := func() {
@@ -331,7 +332,13 @@ func TestNoDescriptorsForAWhile(t *testing.T) {
 	}
 	waitDrops(t, tr, StreamAcceptError, 3)
 	restore()
-	transporttest.Eventually(t, "the stream is accepted", func() bool { return tr.Stats().StreamsOpen == 1 })
+	// An accept that began before the limit fell can take the first stream, so only a later one shows the recovery.
+	later, err := net.Dial("tcp", at(tr, "127.0.0.1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer later.Close()
+	transporttest.Eventually(t, "both streams are accepted", func() bool { return tr.Stats().StreamsOpen == 2 })
 	if err := tr.Shutdown(); err != nil {
 		t.Error(err)
 	}
