@@ -159,6 +159,7 @@ func (p httpProbe) expect(ip netip.Addr, status int) func() error {
 // pod stands for a node of its own.
 type kubelet struct {
 	*project
+	namespace  string
 	service    string
 	pod        podSpec
 	configMaps map[string]map[string]string
@@ -235,7 +236,7 @@ func (k *kubelet) dockerRun(container containerSpec, name string, ip netip.Addr,
 	argv := []string{"docker", "run", "--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges", "--no-healthcheck",
 		fmt.Sprintf("--user=%d:%d", security.User, security.Group), fmt.Sprint("--group-add=", security.FSGroup)}
 	fields := map[string]string{
-		"metadata.name": name, "metadata.namespace": "shop", "spec.nodeName": name, "status.podIP": ip.String(),
+		"metadata.name": name, "metadata.namespace": k.namespace, "spec.nodeName": name, "status.podIP": ip.String(),
 	}
 	for _, env := range container.Env {
 		argv = append(argv, "--env="+env.Name+"="+fields[env.From.Field.Path])
@@ -352,6 +353,7 @@ func newKubelet(t *testing.T, kind string) *kubelet {
 	t.Cleanup(func() { p.must(time.Minute, "docker", "network", "rm", p.name) })
 
 	k := &kubelet{project: p, lastIP: netip.MustParsePrefix(subnet).Addr().Next(), claims: map[string]string{}}
+	k.namespace = "shop"
 	k.keyring = "[" + k.newKey() + "]"
 	k.load(kind)
 	return k

@@ -103,6 +103,13 @@ func TestStatefulSetRollout(t *testing.T) {
 			eventually(t, k.readiness(pods[i], http.StatusOK))
 		}
 	}
+	startUnready := func(i int) {
+		start(i)
+		eventually(t, k.pod.all()[0].Liveness.expect(pods[i].ip, http.StatusOK))
+		for began := time.Now(); time.Since(began) < defaultLease; <-time.After(20 * time.Millisecond) {
+			k.check(k.readiness(pods[i], http.StatusServiceUnavailable)())
+		}
+	}
 	for i := range pods {
 		start(i)
 	}
@@ -115,15 +122,19 @@ func TestStatefulSetRollout(t *testing.T) {
 		roll(2, 1, 0)
 	}
 
+	// A rollout that changes the cluster's name stops at its first pod, which keeps its vote for the way back.
+	namespace := k.namespace
+	k.namespace = "other"
+	k.stop(pods[2])
+	startUnready(2)
+	k.namespace = namespace
+	roll(2)
+
 	// The next rollout's first pod comes back with an empty volume.
 	k.stop(pods[2])
 	leader, starts := workers.await(t)
 	delete(k.claims, pods[2].name)
-	start(2)
-	eventually(t, k.pod.all()[0].Liveness.expect(pods[2].ip, http.StatusOK))
-	for began := time.Now(); time.Since(began) < defaultLease; <-time.After(20 * time.Millisecond) {
-		k.check(k.readiness(pods[2], http.StatusServiceUnavailable)())
-	}
+	startUnready(2)
 	k.check(k.exec(pods[0].containers[0], setPodVoters))
 	eventually(t, k.readiness(pods[2], http.StatusOK))
 	if now, after := workers.await(t); after != starts {
