@@ -97,7 +97,8 @@ spec:
           args: [agent, --config, /etc/heartbeat/config/agent.yaml]
           env:
             # Keeps copies in other namespaces apart. An EXISTING installation must keep its name, or its new pods
-            # cannot join: replace valueFrom with "value: heartbeat", or with the name that "heartbeat info" shows.
+            # cannot join: replace valueFrom with "value: heartbeat", or with the cluster name that "heartbeat info"
+            # shows in an old pod.
             - name: HEARTBEAT_CLUSTER_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: HEARTBEAT_NODE_NAME

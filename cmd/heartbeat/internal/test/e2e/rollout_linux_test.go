@@ -127,6 +127,7 @@ func TestStatefulSetRollout(t *testing.T) {
 	k.namespace = "other"
 	k.stop(pods[2])
 	startUnready(2)
+	workers.await(t)
 	k.namespace = namespace
 	roll(2)
 
