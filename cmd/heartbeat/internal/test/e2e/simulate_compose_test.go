@@ -303,9 +303,14 @@ func (p *simulated) testInterrupted(t *testing.T) {
 
 type probeRequest struct{ Method, URL, Token string }
 
-// ask sends requests from a container in one of the project's networks. The
-// answers are HTTP statuses, 0 where none came.
-func (p *simulated) ask(t *testing.T, network string, requests []probeRequest) []int {
+// probeOutcome is an HTTP status, or 0 and the reason why no response came.
+type probeOutcome struct {
+	Status int
+	Error  string
+}
+
+// ask sends requests from a container in one of the project's networks.
+func (p *simulated) ask(t *testing.T, network string, requests []probeRequest, flags ...string) []probeOutcome {
 	t.Helper()
 	id := strings.TrimSpace(p.must(time.Minute, "docker", "network", "ls", "-q",
 		"--filter", "label=com.docker.compose.project="+p.name, "--filter", "label=com.docker.compose.network="+network))
@@ -313,23 +318,20 @@ func (p *simulated) ask(t *testing.T, network string, requests []probeRequest) [
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "docker", "run", "--rm", "-i", "--network", id, "--no-healthcheck",
-		"-v", p.probe+":/probe:ro", "--entrypoint", "/probe", p.image)
+	run := []string{"run", "--rm", "-i", "--network", id, "--no-healthcheck",
+		"-v", p.probe + ":/probe:ro", "--entrypoint", "/probe", p.image}
+	cmd := exec.CommandContext(t.Context(), "docker", append(run, flags...)...)
 	var errs bytes.Buffer
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(body), &errs
 	out, err := cmd.Output()
-	var outcomes []struct{ Status int }
+	var outcomes []probeOutcome
 	if err == nil {
 		err = json.Unmarshal(out, &outcomes)
 	}
 	if err != nil || len(outcomes) != len(requests) {
 		t.Fatalf("the probe in %s: %v\n%s%s", network, err, out, &errs)
 	}
-	var statuses []int
-	for _, o := range outcomes {
-		statuses = append(statuses, o.Status)
-	}
-	return statuses
+	return outcomes
 }
 
 // documented are the routes that a page of the documentation lists, which
@@ -378,26 +380,35 @@ func (p *simulated) testTokens(t *testing.T) {
 			}
 		}
 	}
-	for i, status := range p.ask(t, "control", refused) {
-		if status != 401 {
-			t.Errorf("%s %s with a wrong token: status %d, want 401", refused[i].Method, refused[i].URL, status)
+	for i, got := range p.ask(t, "control", refused) {
+		if got.Status != 401 {
+			t.Errorf("%s %s with a wrong token: %+v, want status 401", refused[i].Method, refused[i].URL, got)
 		}
 	}
-	var unanswered []probeRequest
-	for port := range hosts {
-		for _, host := range []string{gossip, control} {
-			unanswered = append(unanswered, probeRequest{"GET", "http://" + host + ":" + port + "/healthz", ""},
-				probeRequest{"GET", "http://" + host + ":" + port + "/v1/info", token}, probeRequest{"GET", "http://" + host + ":" + port + "/v1/agent", token})
+	requestsTo := func(host string) (requests []probeRequest) {
+		for port := range hosts {
+			base := "http://" + host + ":" + port
+			requests = append(requests, probeRequest{"GET", base + "/healthz", ""},
+				probeRequest{"GET", base + "/v1/info", token}, probeRequest{"GET", base + "/v1/agent", token})
+		}
+		return requests
+	}
+	closed, unreachable := requestsTo(gossip), requestsTo(control)
+	for i, got := range p.ask(t, "gossip", closed) {
+		if !strings.Contains(got.Error, "connection refused") {
+			t.Errorf("%s in the gossip network: %+v, want a refused connection", closed[i].URL, got)
 		}
 	}
-	for i, status := range p.ask(t, "gossip", unanswered) {
-		if status != 0 {
-			t.Errorf("%s answers in the gossip network: status %d", unanswered[i].URL, status)
+	for i, got := range p.ask(t, "gossip", unreachable, "-silent") {
+		if got.Status != 0 {
+			t.Errorf("%s answers in the gossip network: status %d", unreachable[i].URL, got.Status)
 		}
 	}
 	known := []probeRequest{{"GET", "http://" + control + ":7980/v1/info", token}, {"GET", "http://" + control + ":7981/v1/agent", token}}
-	if statuses := p.ask(t, "control", known); !slices.Equal(statuses, []int{200, 200}) {
-		t.Errorf("with the token: statuses %v", statuses)
+	for i, got := range p.ask(t, "control", known) {
+		if got.Status != 200 {
+			t.Errorf("GET %s with the token: %+v, want status 200", known[i].URL, got)
+		}
 	}
 	p.wantAtEase(t)
 	if was, is := epoch(t, before), epoch(t, p.must(time.Minute, p.with("exec", "-T", "sim1", "/heartbeat", "info", "--format", "json")...)); was != is {
