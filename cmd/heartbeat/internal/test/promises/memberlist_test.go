@@ -26,10 +26,11 @@ func shell(t *testing.T, dir, script string, env ...string) string {
 	return string(out)
 }
 
-// TestMemberlistGuide runs the example of docs/go/memberlist.md by the commands there, from a Git server.
+// TestMemberlistGuide runs the example of docs/go/memberlist.md by the commands there.
 func TestMemberlistGuide(t *testing.T) {
 	testtier.System(t)
-	root, checkout, dir := repository(t), t.TempDir(), t.TempDir()
+	root, work := repository(t), t.TempDir()
+	checkout, dir := filepath.Join(work, "heartbeat"), filepath.Join(work, "split")
 	testtier.Need(t, exec.Command("git", "-C", root, "rev-parse", "HEAD").Run() == nil, "git and a clone of the repository")
 	blocks := map[string][]string{}
 	for _, m := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(string(read(t, filepath.Join(root, "docs", "go/memberlist.md"))), -1) {
@@ -39,15 +40,17 @@ func TestMemberlistGuide(t *testing.T) {
 		t.Fatalf("the guide has %d programs and %d scripts, want 1 and 2", len(blocks["go"]), len(blocks["sh"]))
 	}
 	copyTracked(t, root, checkout)
-	env := append(gitServer(t, checkout), "GOPRIVATE=git.example.test")
 	write(t, filepath.Join(dir, "split_test.go"), []byte(blocks["go"][0]))
-	out := shell(t, dir, blocks["sh"][0], env...)
+	out := shell(t, dir, blocks["sh"][0])
 	for _, want := range []string{"TestUpstream: 3 of 6 members after 10m0s", "TestHeartbeat: 6 of 6 members"} {
 		if !strings.Contains(out, want) || !strings.Contains(blocks["text"][0], want) {
 			t.Errorf("the output or the guide lacks %q:\n%s", want, out)
 		}
 	}
+	// From a Git server, the overlay has to work in the module cache.
 	t.Run("replay", func(t *testing.T) {
+		env := append(gitServer(t, checkout), "GOPRIVATE=git.example.test")
+		shell(t, dir, "go mod edit -replace heartbeat=git.example.test/team/heartbeat.git@v0.10.0\ngo mod tidy", env...)
 		healed := regexp.MustCompile(`TestHeartbeat: .*`)
 		results := healed.FindAllString(shell(t, dir, strings.Repeat(blocks["sh"][1], 3), env...), -1)
 		if len(results) != 3 || len(slices.Compact(slices.Clone(results))) != 1 {
