@@ -100,7 +100,7 @@ func capacity(p programs) ([]figure, error) {
 	for _, limit := range []string{"cpu=0.5%", "cpu=0.4%", "cpu=0.32%", "uplink=400kbit"} {
 		cells := []string{"`" + limit + "`"}
 		for _, settings := range [][]string{{limit}, {limit, "detector=upstream"}} {
-			r, err := p.scenario("capacity", "71-76", settings...)
+			r, err := p.scenario("capacity", "71-100", settings...)
 			if err != nil {
 				return nil, err
 			}
