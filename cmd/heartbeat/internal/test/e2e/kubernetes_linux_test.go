@@ -141,7 +141,7 @@ type httpProbe struct {
 }
 
 func (p httpProbe) expect(ip netip.Addr, status int) func() error {
-	client := http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	return func() error {
 		resp, err := client.Get(fmt.Sprintf("http://%v:%d%s", ip, p.Get.Port, p.Get.Path))
 		if err != nil {

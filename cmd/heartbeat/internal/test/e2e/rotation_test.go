@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/miekg/dns"
 
@@ -392,8 +391,7 @@ func TestRestartedSeedDoesNotSpeakForItsCluster(t *testing.T) {
 		t.Errorf("n1 presents its list of services as complete: %+v, %v", services, err)
 	}
 	query := new(dns.Msg).SetQuestion("web.service.heartbeat.", dns.TypeA)
-	client := dns.Client{Timeout: 30 * time.Second}
-	if m, _, err := client.Exchange(query, resolver); err != nil || m.Rcode != dns.RcodeServerFailure {
+	if m, err := dns.Exchange(query, resolver); err != nil || m.Rcode != dns.RcodeServerFailure {
 		t.Errorf("want SERVFAIL, got %v, %v", m, err)
 	}
 	if err := n1.reports("member_missing")(); err != nil {
