@@ -197,7 +197,10 @@ func (m *Monitor) anyEnded(ctx context.Context, incidents []incident.Incident) b
 func (m *Monitor) confirm(ctx context.Context, known []incident.Incident, hints map[string]response) ([]incident.Incident, map[string]response) {
 	var tests []incident.Test
 	for member, r := range hints {
-		if k := slices.IndexFunc(r.Peers, func(peer string) bool { return !explains(known, member, peer) }); k >= 0 {
+		unexplained := func(peer string) bool {
+			return !explains(known, member, peer, slices.Contains(r.silentPeers(), peer))
+		}
+		if k := slices.IndexFunc(r.Peers, unexplained); k >= 0 {
 			tests = append(tests, incident.Test{From: member, To: r.Peers[k], For: incident.AnyFault})
 		}
 	}
@@ -212,6 +215,6 @@ func (m *Monitor) confirm(ctx context.Context, known []incident.Incident, hints 
 	return known, v.responses
 }
 
-func explains(incidents []incident.Incident, a, b string) bool {
-	return slices.ContainsFunc(incidents, func(i incident.Incident) bool { return i.Between(a, b) })
+func explains(incidents []incident.Incident, a, b string, silent bool) bool {
+	return slices.ContainsFunc(incidents, func(i incident.Incident) bool { return i.Explains(a, b, silent) })
 }

@@ -23,6 +23,8 @@ const (
 	AnyFault = NoTCP<<1 - 1
 	// evident faults show in every test. The others cost more packets, so a test must ask for them.
 	evident = Cut | NoUDP
+	// passable faults let every small packet through, so they never explain a link without any answer.
+	passable = Delay | NoLarge | NoTCP
 	// outbound faults are tested only in the direction from the member that runs the test.
 	outbound = NoLarge | NoTCP
 )

@@ -87,6 +87,15 @@ func (i Incident) Separates(a, b string) bool { return has(i.From, a) && has(i.T
 // Between reports whether the incident affects some direction of the link between two members.
 func (i Incident) Between(a, b string) bool { return i.Separates(a, b) || i.Separates(b, a) }
 
+// Explains reports whether the incident accounts for a faulty link between two members. silent says that the link has
+// no answer at all, which a delay between regions must not hide.
+func (i Incident) Explains(a, b string, silent bool) bool {
+	if silent && i.Fault&passable != 0 {
+		return false
+	}
+	return i.Between(a, b)
+}
+
 // Involves reports whether the member is in one of the groups.
 func (i Incident) Involves(member string) bool { return has(i.From, member) || has(i.To, member) }
 

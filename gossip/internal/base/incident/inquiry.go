@@ -34,12 +34,18 @@ type question struct {
 	about Fault
 }
 
+// hint is a link that seems faulty to a member.
+type hint struct {
+	peer   int
+	silent bool // it has no answer at all
+}
+
 // Inquiry decides which links to test, and infers the incidents from the results.
 type Inquiry struct {
 	members  []string
 	index    map[string]int
-	shuffled []int // neighbors by name often share a rack
-	hints    [][]int
+	shuffled []int    // neighbors by name often share a rack
+	hints    [][]hint // by member
 	graph    graph
 	models   []*model // by fault, worst first
 	found    Fault
@@ -52,7 +58,7 @@ type Inquiry struct {
 func NewInquiry(members []string) *Inquiry {
 	q := &Inquiry{
 		members: slices.SortedFunc(slices.Values(members), words.Compare), index: make(map[string]int),
-		shuffled: rand.New(rand.NewPCG(1, 1)).Perm(len(members)), hints: make([][]int, len(members)),
+		shuffled: rand.New(rand.NewPCG(1, 1)).Perm(len(members)), hints: make([][]hint, len(members)),
 		owed: make([]int, len(members)), attempts: make(map[question]int), retested: make(map[question]bool),
 	}
 	for i, name := range q.members {
@@ -72,13 +78,14 @@ func (q *Inquiry) pair(from, to string) (p pair, valid bool) {
 }
 
 // Hint replaces the peers to which a member believes its link faulty. They may be outdated, so they only select tests.
-func (q *Inquiry) Hint(member string, peers []string) {
+// silent are those of them that do not answer at all.
+func (q *Inquiry) Hint(member string, peers []string, silent ...string) {
 	if i, known := q.index[member]; known {
 		q.hints[i] = nil
 	}
 	for _, peer := range peers {
 		if p, valid := q.pair(member, peer); valid {
-			q.hints[p.from] = append(q.hints[p.from], p.to)
+			q.hints[p.from] = append(q.hints[p.from], hint{peer: p.to, silent: slices.Contains(silent, peer)})
 		}
 	}
 }
@@ -282,13 +289,20 @@ func (r *round) testHints() {
 
 // openHints returns the hints that are neither tested nor predicted.
 func (q *Inquiry) openHints() (open []pair) {
-	var blocks []block
+	var blocks, silencing []block
 	for _, m := range q.models {
 		blocks = append(blocks, m.blocks...)
+		if m.fault&passable == 0 {
+			silencing = append(silencing, m.blocks...)
+		}
 	}
-	predicts := mayCover(blocks)
-	for member, peers := range q.hints {
-		for _, peer := range peers {
+	predictsFault, predictsSilence := mayCover(blocks), mayCover(silencing)
+	for member, hints := range q.hints {
+		for _, h := range hints {
+			peer, predicts := h.peer, predictsFault
+			if h.silent {
+				predicts = predictsSilence
+			}
 			p, e := pair{member, peer}, q.graph[member][peer]
 			faulty := e.found|q.graph[peer][member].found != 0
 			cleared := e.tested != 0 && q.attempts[question{p, AnyFault}] > 0

@@ -214,7 +214,7 @@ func (in Input) noteMeasurements(note func(string, ...any)) {
 				"`heartbeat links --probe` still finds loss, repair the network before changing a timeout.",
 				100*n.loss, span(in.uptime()))
 		}
-		if n.p90 > in.Settings.ProbeTimeout {
+		if n.p90 > in.Settings.ProbeTimeout*3/4 { // near the timeout, routine probes begin to need relays
 			note("One round trip in ten took over %v in the %s since the members started, and probe.timeout is %v. Run "+
 				"`heartbeat links`; between regions, use profile: wan.",
 				n.p90.Round(time.Millisecond), span(in.uptime()), in.Settings.ProbeTimeout)
