@@ -202,3 +202,22 @@ func TestWhatIsSaidIsBounded(t *testing.T) {
 		t.Errorf("%v", c.said)
 	}
 }
+
+// Acks carry the digests, so a congested node compares none. An exchange would add to the congestion.
+func TestCongestionCausesNoBlindExchange(t *testing.T) {
+	for _, congested := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			node, cfg := &fakeNode{t: t, up: members(2)}, wan
+			cfg.Congested = func() bool { return congested }
+			c := NewComparer(node, cfg, time.Now())
+			c.Publish(digest(1, 3), time.Now())
+			ctx, cancel := context.WithTimeout(t.Context(), cfg.SyncInterval/2)
+			defer cancel()
+			c.Run(ctx)
+			node.routes.Wait()
+			if exchanged := len(node.exchanged) > 0; exchanged == congested {
+				t.Errorf("congested: %v; %d exchanges", congested, len(node.exchanged))
+			}
+		})
+	}
+}
