@@ -25,6 +25,7 @@ import (
 type backlogged struct {
 	Node
 	sendTakes time.Duration
+	recovers  bool // from the congestion of a mass failure, which has just ended
 	packets   chan *memberlist.Packet
 
 	sent, accusations, takeovers atomic.Int32
@@ -70,6 +71,11 @@ func (b *backlogged) start(t *testing.T, cfg *memberlist.Config, congested bool)
 	for i := 0; congested && i < 3; i++ {
 		local.NoteAnswer(fmt.Sprint(i), 2*time.Second)
 	}
+	if b.recovers {
+		local.NoteSuspects(false, time.Now())
+		local.NoteDrop()
+		time.Sleep(4 * cfg.ProbeInterval)
+	}
 	table := peers.NewPeerTable(1000, func(int) time.Duration { return time.Minute })
 	tapConfig := Config{
 		Name: "self", Cluster: cfg.Label, Verdicts: true, PeerTable: table, Scheduler: scheduler, Health: local,
@@ -113,6 +119,7 @@ func (b *backlogged) start(t *testing.T, cfg *memberlist.Config, congested bool)
 func TestOverloadedMemberlistAccusesNobody(t *testing.T) {
 	for name, c := range map[string]struct {
 		congested, accuses bool
+		recovers           bool
 		sendTakes          time.Duration
 		label              string
 		key                []byte
@@ -121,10 +128,11 @@ func TestOverloadedMemberlistAccusesNobody(t *testing.T) {
 		"congested":                         {congested: true},
 		"congested, with a label":           {congested: true, label: "prod"},
 		"congested, with a label and a key": {congested: true, label: "prod", key: make([]byte, 16)},
+		"recovering from a mass failure":    {recovers: true},
 		"starved":                           {sendTakes: 700 * time.Millisecond},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			node, cfg := &backlogged{sendTakes: c.sendTakes}, memberlist.DefaultLANConfig()
+			node, cfg := &backlogged{sendTakes: c.sendTakes, recovers: c.recovers}, memberlist.DefaultLANConfig()
 			cfg.Label, cfg.SecretKey = c.label, c.key
 			node.start(t, cfg, c.congested)
 			time.Sleep(10 * time.Second)
