@@ -83,6 +83,12 @@ var trials = []trial{
 		"at: 60s, for: 3s, partition: {groups: [n5]}", powerOff(75, "n3"))},
 	{name: "wan", nodes: 15, seconds: 150, cluster: "profile: wan", network: "latency: 80ms, jitter: 20ms, loss: 2%", steps: steps(
 		"at: 1s, for: 10s, partition: {groups: [n1..n5]}", "at: 40s, kill: {nodes: n14}", powerOff(70, "n15"))},
+	{name: "regions", nodes: 12, seconds: 120, network: lossless, steps: steps(
+		"at: 0s, for: 120s, link: {from: n1..n4, to: n5..n12, delay: 130ms, both: true}",
+		"at: 0s, for: 120s, link: {from: n5..n8, to: n9..n12, delay: 130ms, both: true}",
+		"at: 60s, for: 4s, pause: {nodes: n2, machine: true}", "at: 80s, kill: {nodes: n6}", powerOff(100, "n12"))},
+	{name: "lossy-host", nodes: 12, seconds: 180, network: lossless, steps: steps(
+		"at: 0s, for: 180s, link: {from: n1, to: n2..n12, loss: 10%, both: true}", powerOff(150, "n12"))},
 	{name: "mixed", nodes: 15, seconds: 70, cluster: "upstream: [n3, n6, n9, n12, n15]", steps: steps(
 		"at: 1s, for: 4s, partition: {groups: [n1..n5]}", "at: 15s, for: 6s, pause: {nodes: n7}",
 		"at: 30s, kill: {nodes: n13}", powerOff(45, "n15"))},
