@@ -8,11 +8,8 @@ import (
 	"heartbeat/membership"
 )
 
-// losePings records a lost ping for each member.
-func (n *network) losePings(members ...string) {
-	for _, name := range members {
-		n.prober.noteRepeatedPing(name, quick)
-	}
+func (n *network) losePings(name string, count int) {
+	n.prober.noteAnswered(name, count, quick)
 }
 
 // congest makes the node congested for 3 s. It then recovers for 20 s.
@@ -22,42 +19,45 @@ func TestPingsAreRepeatedOnlyOnALossyNetwork(t *testing.T) {
 	const usual = 2
 	for name, c := range map[string]struct {
 		before func(*network)
-		more   bool
+		pings  int
 	}{
-		"two members lose pings": {func(n *network) { n.losePings("n3", "n4") }, true},
-		"one member loses pings": {func(n *network) { n.losePings("n3", "n3", "n3") }, false},
-		"the losses are far apart": {func(n *network) {
-			n.losePings("n3")
-			time.Sleep(lossWithin * time.Second)
-			n.losePings("n4")
-		}, false},
+		"light loss":              {func(n *network) { n.losePings("n3", 2) }, usual},
+		"more loss":               {func(n *network) { n.losePings("n3", 2); n.losePings("n4", 2) }, 7},
+		"heavy loss":              {func(n *network) { n.losePings("n3", 100) }, 1 + mostRepeats},
+		"the subject loses pings": {func(n *network) { n.losePings("n2", 9) }, usual},
 		"the loss has ended": {func(n *network) {
-			n.losePings("n3", "n4")
-			time.Sleep(lossMemory * time.Second)
-		}, false},
+			n.losePings("n3", 9)
+			for range countedProbes {
+				n.losePings("n4", 0)
+			}
+		}, usual},
+		"nobody has answered for long": {func(n *network) {
+			n.losePings("n3", 9)
+			time.Sleep(time.Minute)
+		}, usual},
 		"the repeated pings were slow": {func(n *network) {
-			n.prober.noteRepeatedPing("n3", probeTimeout/2)
-			n.prober.noteRepeatedPing("n4", probeTimeout/2)
-		}, false},
+			n.prober.noteAnswered("n3", 9, probeTimeout/2)
+		}, usual},
 		"the node recovers from congestion": {func(n *network) {
-			n.losePings("n3", "n4")
+			n.losePings("n3", 9)
 			n.congest()
 			time.Sleep(15 * time.Second)
-		}, false},
+		}, usual},
 		"congestion lost the pings": {func(n *network) {
 			n.congest()
-			n.losePings("n3", "n4")
-			time.Sleep(25 * time.Second)
-		}, false},
+			time.Sleep(10 * time.Second)
+			n.losePings("n3", 9)
+			time.Sleep(15 * time.Second)
+		}, usual},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := (&network{direct: lost, relayed: lost}).start(t, 4)
 			c.before(n)
 			p := n.prober.startRoutine(t.Context(), member(2))
 			defer p.close()
-			p.await(probeTimeout, p.isAnswered)
-			if more := p.sent > usual; more != c.more {
-				t.Errorf("%s: %d pings", name, p.sent)
+			p.await(2*probeTimeout, p.isAnswered)
+			if p.sent != c.pings {
+				t.Errorf("%s: %d pings, want %d", name, p.sent, c.pings)
 			}
 		})
 	}
@@ -67,17 +67,16 @@ func TestPingsAreRepeatedOnlyOnALossyNetwork(t *testing.T) {
 func TestOnlyAnOvertakenPingIsLost(t *testing.T) {
 	for name, c := range map[string]struct {
 		*network
-		lossy bool
+		want int
 	}{
-		"lost": {&network{direct: quick, outage: quick, relayed: lost}, true},
-		"late": {&network{direct: probeTimeout * 3 / 4, relayed: lost}, false},
+		"lost": {&network{direct: quick, outage: quick, relayed: lost}, 1},
+		"late": {&network{direct: probeTimeout * 3 / 4, relayed: lost}, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := c.start(t, 4)
-			n.losePings("n3")
 			n.prober.Probe(t.Context(), member(2))
-			if n.prober.lossy() != c.lossy {
-				t.Errorf("%s: the network counts as lossy: %v", name, !c.lossy)
+			if got := n.prober.lostBeside("n3"); got != c.want {
+				t.Errorf("%s: %d lost pings, want %d", name, got, c.want)
 			}
 		})
 	}
@@ -98,10 +97,9 @@ func TestProbeIsGentleWhileTheClusterMayRelapse(t *testing.T) {
 			if accused := told[membership.Accused](n); accused == massFailure {
 				t.Errorf("after a mass failure: %v; accused within a probe interval: %v", massFailure, accused)
 			}
-			n.prober.cfg.Health.NoteAnswer("n3", quick)
-			time.Sleep(time.Second)
-			n.prober.cfg.Health.NoteAnswer("n3", quick)
-			time.Sleep(2 * time.Second)
+			time.Sleep(probeTimeout)
+			n.prober.cfg.Health.NoteAnswer("n3", quick) // during the patient probe, so this node reads in time
+			time.Sleep(3 * time.Second)
 			if !told[membership.Accused](n) {
 				t.Errorf("after a mass failure: %v; a silent member was never accused", massFailure)
 			}
