@@ -143,3 +143,18 @@ func TestPauses(t *testing.T) {
 		t.Errorf("%d of %d pauses are kept, and the first is %v", len(longest), count, longest[0])
 	}
 }
+
+func TestMayRelapse(t *testing.T) {
+	const late = "a=1s b=1s c=1s wait=1s a=1ms "
+	for signs, want := range map[string]bool{
+		"suspects=2s " + late + "wait=10s":    true,
+		"suspects=2s timer=300ms wait=10s":    true,
+		"suspects=2s " + late + "wait=25s":    false,
+		late + "wait=10s":                     false,
+		"suspects=2s refutations=2s wait=10s": false,
+	} {
+		if got := replay(t, signs).MayRelapse; got != want {
+			t.Errorf("%s: %v, want %v", signs, got, want)
+		}
+	}
+}
