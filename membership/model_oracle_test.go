@@ -325,6 +325,7 @@ func (n *node) checkVerdict(m *observed, c Change) {
 			kind = "report at the end of the hold"
 		case n.inPair() && m.silentAt != 0 && !a.stalled:
 			kind = "report in a pair"
+			n.checkTimeout(name, a, m.suspectedAt)
 		default:
 			kind = "report confirmed"
 			n.checkTimeout(name, a, m.suspectedAt)

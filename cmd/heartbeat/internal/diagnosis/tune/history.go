@@ -194,9 +194,9 @@ func (in Input) explain(f *failure) (cause, time.Duration) {
 	if away > in.longestWait() {
 		return outage, away
 	}
-	// Without a quorum, verdict.silence is ignored if the host refused packets or if only two members were left. The
-	// reason records neither. A frozen machine refuses nothing.
-	if c == silent && byTimeout && (pause == 0 || in.Size <= 2) {
+	// Without a quorum, verdict.silence is ignored if the host refused packets, which the reason does not record. A
+	// frozen machine refuses nothing.
+	if c == silent && byTimeout && pause == 0 {
 		return noQuorum, away
 	}
 	return c, away

@@ -91,7 +91,7 @@ func TestAdviceRules(t *testing.T) {
 		"no quorum, stalled": {func(in *Input) { in.absent(100, 9, unrefuted+"; "+membership.ProcessStalled) },
 			"verdict.stall=10.5s", ""},
 		"no quorum, frozen":   {frozen, "verdict.silence=9.5s", ""},
-		"two members, frozen": {func(in *Input) { frozen(in); in.Size = 2 }, "", "without a quorum"},
+		"two members, frozen": {func(in *Input) { frozen(in); in.Size = 2 }, "verdict.silence=9.5s", ""},
 		"later restart":       {func(in *Input) { in.absent(100, 4, ""); in.Members[6].Since = at(5000) }, "", "cannot be judged"},
 		"older release": {func(in *Input) { in.absent(100, 4, ""); in.Members, in.Unknown = in.Members[:6], []string{"n7"} },
 			"", "No measurements from n7"},
