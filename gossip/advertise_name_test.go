@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/hashicorp/memberlist"
 )
 
 // fixedAddresses resolves every name to the addresses in its text.
@@ -35,10 +37,11 @@ func TestAddressOfAnAdvertisedName(t *testing.T) {
 		{records: "10.0.0.1 10.1.0.1", allowed: "10.1.0.0/16", want: "10.1.0.1"},
 	} {
 		cfg := Config{Advertise: "me.test", Bind: c.bind, Resolver: fixedAddresses{text: c.records}}
+		cfg.Transport = struct{ memberlist.Transport }{} // so that this host's addresses do not matter
 		if c.allowed != "" {
 			cfg.AllowedNetworks = []netip.Prefix{netip.MustParsePrefix(c.allowed)}
 		}
-		if err := cfg.resolveAdvertise(t.Context()); err != nil || cfg.Advertise != c.want {
+		if _, err := cfg.resolveAdvertise(t.Context()); err != nil || cfg.Advertise != c.want {
 			t.Errorf("%+v: got %s, %v", c, cfg.Advertise, err)
 		}
 	}

@@ -32,11 +32,12 @@ func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.A
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("invalid configuration:\n%w", err)
 	}
-	if err := cfg.resolveAdvertise(ctx); err != nil {
+	candidates, err := cfg.resolveAdvertise(ctx)
+	if err != nil {
 		return []Finding{{Check: "advertise", Result: FindingProblem, Message: err.Error(), Fix: advertiseAdvice}}, ctx.Err()
 	}
 	// A transport on a free port chooses the addresses exactly as the node's would.
-	t, err := transport.New(transport.Config{Bind: cfg.Bind, DualStack: cfg.dualStack()})
+	t, err := transport.New(transport.Config{Bind: cfg.Bind, DualStack: cfg.dualStack(candidates), Candidates: candidates})
 	if err != nil {
 		return nil, err
 	}

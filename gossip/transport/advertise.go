@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -12,7 +13,7 @@ import (
 var ErrNoInterface = errors.New("neither an IP address nor an interface of this machine")
 
 // bindAddr turns Config.Bind into an address: an IP or the name of an interface.
-func bindAddr(bind string) (netip.Addr, error) {
+func bindAddr(bind string, candidates []netip.Addr) (netip.Addr, error) {
 	if addr, err := netip.ParseAddr(bind); err == nil {
 		return addr.Unmap(), nil
 	}
@@ -23,10 +24,28 @@ func bindAddr(bind string) (netip.Addr, error) {
 	if err != nil {
 		return netip.Addr{}, fmt.Errorf("cannot listen on interface %s: reading its addresses failed: %w", bind, err)
 	}
-	if chosen, ok := choose(situation{iface: bind, host: host}); ok {
+	if chosen, ok := choose(situation{iface: bind, among: candidates, host: host}); ok {
 		return chosen.addr, nil
 	}
 	return netip.Addr{}, fmt.Errorf("cannot listen on interface %s: it has only link-local or tentative addresses", bind)
+}
+
+// Select returns the address that a transport with this Config.Bind and these Config.Candidates would advertise before
+// it has any Hints. It returns the zero Addr if the host has no such address.
+func Select(bind string, candidates []netip.Addr) netip.Addr {
+	s := situation{among: candidates, families: ipv4First}
+	switch bound, err := netip.ParseAddr(bind); {
+	case err != nil:
+		s.iface = bind
+	case bound.IsUnspecified():
+	case len(candidates) == 0 || slices.Contains(candidates, bound.Unmap()):
+		return bound.Unmap()
+	default:
+		return netip.Addr{}
+	}
+	s.host, _ = readHost() // without a list, no address is found
+	chosen, _ := choose(s)
+	return chosen.addr
 }
 
 func interfaceNames() string {

@@ -124,7 +124,7 @@ func (t *Transport) FacingMembers() netip.Addr {
 func (t *Transport) situation(host []hostAddr) situation {
 	s := &t.selection
 	now := situation{
-		iface: t.boundInterface(), allowed: s.allowed, last: s.last,
+		iface: t.boundInterface(), among: t.cfg.Candidates, allowed: s.allowed, last: s.last,
 		host: host, seeds: routesTo(s.seeds), members: routesTo(s.members),
 	}
 	if t.widened {

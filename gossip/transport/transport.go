@@ -26,6 +26,9 @@ type Config struct {
 	// DualStack makes "0.0.0.0" include IPv6 if the host has it. Unlike with "::", an IPv6 address is then advertised
 	// only if there is no suitable IPv4 address.
 	DualStack bool
+	// Candidates, if there are any, are the only addresses that the transport selects from those of a wildcard or an
+	// interface.
+	Candidates []netip.Addr
 	// Port is for UDP and TCP alike; 0 picks one that is free for both.
 	Port int
 	// MaxStreams bounds the open inbound streams, including those that wait; default 1024. Each costs about 10 KiB. Too
@@ -143,7 +146,7 @@ func New(cfg Config) (*Transport, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("transport settings: %w", err)
 	}
-	ip, err := bindAddr(cfg.Bind)
+	ip, err := bindAddr(cfg.Bind, cfg.Candidates)
 	if err != nil {
 		return nil, err
 	}
