@@ -1,0 +1,65 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
+
+// withHosts gives the host's agents an /etc/hosts of their own.
+func (i island) withHosts(lines ...string) island {
+	i.t.Helper()
+	dir := i.t.TempDir()
+	hosts, wrapper := filepath.Join(dir, "hosts"), filepath.Join(dir, "heartbeat")
+	if err := os.WriteFile(hosts, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
+		i.t.Fatal(err)
+	}
+	script := fmt.Sprintf("#!/bin/sh\nexec unshare --mount sh -c 'mount --bind \"$0\" /etc/hosts && exec \"$@\"' '%s' '%s' \"$@\"\n",
+		hosts, i.program)
+	if err := writeExecutable(wrapper, []byte(script)); err != nil {
+		i.t.Fatal(err)
+	}
+	i.program = wrapper
+	return i
+}
+
+// twoNetworks returns the hosts 10.9.0.2 and 10.9.0.3, which also share 10.8.0.0/24. Other hosts have no way there.
+func (l *lan) twoNetworks() (h2, h3 island) {
+	second := newSwitch(l.t)
+	h2, h3 = l.host("10.9.0.2/24"), l.host("10.9.0.3/24")
+	second.plug(h2, "eth1", "10.8.0.2/24")
+	second.plug(h3, "eth1", "10.8.0.3/24")
+	return h2, h3
+}
+
+func TestAdvertisedNameNarrowsTheChoiceOfAnAddress(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	const byName = "NETWORK_ADVERTISE=me"
+	n1 := l.host("10.9.0.1/24").withHosts("127.0.1.1 me").launch("n1", byName)
+	h2, h3 := l.twoNetworks()
+	h2.withHosts("10.8.0.2 me", "10.9.0.2 me").launch("n2", seed1, byName)
+	h3.withHosts("127.0.1.1 me").launch("n3", seed1, byName)
+	// The route to the seed begins at the first address, which the name lacks.
+	h4 := l.host("10.9.0.4/24", "10.9.0.44/24").withHosts("10.7.0.4 me", "10.9.0.44 me")
+	h4.launch("n4", seed1, byName, "NETWORK_ADVERTISE_PORT=7946")
+	eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2", "n3 10.9.0.3", "n4 10.9.0.44"))
+}
+
+// Each of the two reaches the other, so both are ready.
+func TestTwoHostsWithTheSameWrongNetworkAreToldWhatToAdvertise(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	l.host("10.9.0.1/24").addUplink().launch("n1", quickProbes...)
+	h2, h3 := l.twoNetworks()
+	n2 := h2.launch("n2", append(quickProbes, seed1, "NETWORK_ADVERTISE=10.8.0.2")...)
+	h3.launch("n3", append(quickProbes, seed1, "NETWORK_ADVERTISE=10.8.0.3")...)
+	eventually(t, n2.says(1, "status", "10.8.0.2, is not on the members' network; set network.advertise to 10.9.0.2"))
+	if out, _, _ := heartbeat(t, nil, "--address", n2.api, "status"); strings.Contains(out+n2.output(), "NAT") {
+		t.Errorf("there is no NAT:\n%s%s", out, n2.output())
+	}
+}
