@@ -13,6 +13,7 @@ import (
 
 	"heartbeat/gossip/internal/base/atomicfile"
 	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/election/lead"
 )
 
 // When two clusters meet, one group of voters displaces the other. That may be an accident, and the displaced voters
@@ -82,6 +83,12 @@ func (d *displacedFiles) String() string {
 		return strings.Join(*paths, ", ")
 	}
 	return ""
+}
+
+// replacedBy reports whether an operator has bootstrapped that group in place of this voter's, which is then no merge.
+// If all other voters had lost their disks, the bootstrap knew only this voter's name, and not its group.
+func (b *bench) replacedBy(other *lead.Voters) bool {
+	return other.Origin.Replaces == b.voter.Standing().Group || other.Origin.Lost(b.keeper.cfg.Name)
 }
 
 // displace stops the voter in favor of another group, and keeps its state.

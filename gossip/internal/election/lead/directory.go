@@ -186,7 +186,7 @@ func (d *Directory) defunct(rival *Voters) bool {
 	for _, m := range d.Current.Members {
 		switch s, responded := d.told[m.Name]; {
 		case !responded:
-			lost += oneIf(slices.Contains(rival.Origin.Gone, hashName(m.Name)))
+			lost += oneIf(rival.Origin.Lost(m.Name))
 		case s.Trouble == "":
 			lost += oneIf(s.ID != m.ID || s.Group != 0 && s.Group != group)
 		}
