@@ -23,7 +23,8 @@ type losses struct {
 
 type loss struct {
 	file    stateFile
-	inPlace bool // it could not be set aside, so only this process knows of the loss
+	restore string // see stateFile.restoreAdvice
+	inPlace bool   // it could not be set aside, so only this process knows of the loss
 }
 
 // durableFiles hold acknowledged changes, and no agent removes them.
@@ -58,7 +59,7 @@ func (f *stateFile) noteLoss() {
 		return
 	}
 	if found, _ := f.hasAside(); found {
-		f.losses.files.LoadOrStore(f.name, loss{file: *f})
+		f.losses.files.LoadOrStore(f.name, loss{file: *f, restore: f.restoreAdvice()})
 	}
 }
 
@@ -95,6 +96,9 @@ func (l *losses) problems() (found []gossip.Problem) {
 		one := value.(loss)
 		f := &one.file
 		args := map[string]string{"file": f.name, "lost": f.lost, "acknowledge": "restart the agent"}
+		if one.restore != "" {
+			args["restore"] = one.restore
+		}
 		if !one.inPlace {
 			args["acknowledge"] = "remove " + f.dir.file(f.name) + ".corrupt-*"
 		}

@@ -116,6 +116,9 @@ func asideName(path string) string {
 
 func (f *stateFile) setAside(path string, cause error) {
 	aside := asideName(path)
+	if foreign, ok := errors.AsType[foreignError](cause); ok && f.lineage != nil {
+		aside += f.lineage.formerClusterSuffix(foreign.owner)
+	}
 	err := os.Rename(path, aside)
 	if err != nil && f.lost != "" && f.losses != nil {
 		f.losses.files.Store(f.name, loss{file: *f, inPlace: true})
