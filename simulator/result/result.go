@@ -4,6 +4,7 @@ package result
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -136,9 +137,14 @@ func write(w io.Writer, v any) error {
 
 // Read reads a result back. It refuses other versions. It ignores unknown fields, which later releases may add.
 func Read(in io.Reader) (*Result, error) {
-	data, err := io.ReadAll(usertext.NewReader(in))
-	if err != nil {
-		return nil, fmt.Errorf("read the result: %w", err)
+	// A decoder stops at the first wrong byte, so a huge file of another kind is not read into memory.
+	var data json.RawMessage
+	decoder := json.NewDecoder(usertext.NewReader(in))
+	if err := decoder.Decode(&data); err != nil {
+		return nil, fmt.Errorf("not a result file: %w", err)
+	}
+	if _, err := decoder.Token(); err != io.EOF {
+		return nil, errors.New("not a result file: more text follows the result")
 	}
 	var head struct {
 		Version int `json:"version"`
