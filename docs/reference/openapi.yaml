@@ -2432,6 +2432,10 @@ components:
         left:
           description: The node has left and is about to exit.
           type: boolean
+        majority:
+          description: The node reaches most of the members that count. Unlike `connected`, it is false for half
+            of a cluster.
+          type: boolean
         members:
           allOf:
           - $ref: '#/components/schemas/Counts'
@@ -2439,6 +2443,9 @@ components:
         name:
           description: The node's name.
           type: string
+        own_seed:
+          description: All seeds resolved to this node, so it started a new cluster.
+          type: boolean
         pending_broadcasts:
           description: Messages queued for gossip.
           type: integer

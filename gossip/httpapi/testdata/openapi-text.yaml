@@ -208,6 +208,8 @@ fields:
     started: When the node started.
     uptime_ms: Time since the start.
     seeds: The setting `cluster.seeds`, separated by commas.
+    own_seed: All seeds resolved to this node, so it started a new cluster.
+    majority: The node reaches most of the members that count. Unlike `connected`, it is false for half of a cluster.
     ready: As in GET /readyz.
     ready_reason: Why the node is not ready.
     left: The node has left and is about to exit.

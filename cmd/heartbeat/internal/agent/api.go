@@ -118,7 +118,7 @@ func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 		Node: apiNode{a.node, a}, Version: a.opts.Version, Ready: a.ready, WhyNotReady: a.whyNotReady, Logs: a.hub, History: a.history, OwnServices: a.services,
 		Token: sec.Token, Grants: sec.Grants, TLS: sec.TLS,
 		OnLeave: func() { close(a.leaving) }, // called once
-		Persist: a.savers.flush, Registry: registry, Logger: a.log, Seeds: a.currentSeeds,
+		Persist: a.savers.flush, Registry: registry, Logger: a.log, Seeds: a.currentSeeds, OwnSeed: a.ownSeed.Load,
 	}
 	if events := a.savers.events; events != nil {
 		cfg.Events = events.store

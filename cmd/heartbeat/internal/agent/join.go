@@ -18,6 +18,7 @@ func (a *agent) join(ctx context.Context, seeds []string) {
 	a.stopJoin()
 	ctx, a.stopJoin = context.WithCancel(ctx)
 	a.seeds.Store(&seeds)
+	a.ownSeed.Store(false)
 	var known []membership.Member
 	if !a.node.JoinState().Joined { // afterwards they are in the view
 		known = a.known
@@ -69,6 +70,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known []membershi
 		return
 	}
 	if len(result.Joined) == 0 {
+		a.ownSeed.Store(true)
 		a.log.Info().Strs("seeds", seeds).Stringer("own_addr", a.node.Self().Addr).
 			Msg("all seeds resolve to this node, so it starts a new cluster; to join an existing one, set cluster.seeds to a member's address and port")
 		return

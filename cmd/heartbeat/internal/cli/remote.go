@@ -274,9 +274,13 @@ func (a *app) noteAddress(node, problem string) {
 	}
 }
 
-// noteAlone warns on stderr when a node that lists only itself does so because
-// it could not join the others.
+// noteAlone explains on stderr why a node that has seeds lists only itself.
 func (a *app) noteAlone(ctx context.Context, api *httpapi.Client, view *httpapi.Members) {
+	if info, err := api.Info(ctx); err == nil && info.OwnSeed && info.Ready {
+		a.note("all seeds (%s) resolved to %s itself, so it started a new cluster; to join an existing one, set "+
+			"cluster.seeds to a member's address and port", clean(info.Seeds), clean(view.Node))
+		return
+	}
 	ready, err := api.Ready(ctx)
 	told := view.AddressProblem != "" && err == nil && strings.HasSuffix(ready.Reason, view.AddressProblem) // by noteAddress
 	if err == nil && !ready.Ready && !told {

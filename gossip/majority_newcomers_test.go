@@ -1,0 +1,39 @@
+package gossip_test
+
+import (
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/membership"
+	"heartbeat/simulator/gossiptest"
+)
+
+func TestMajorityIgnoresNewcomersThatCrashed(t *testing.T) {
+	wantMajority := func(t *testing.T, n *gossip.Node, want bool) {
+		t.Helper()
+		if view := n.View(); view.HasMajority() != want {
+			t.Errorf("HasMajority is %v with %d of %d members alive", !want, view.Count(membership.Alive), view.Len())
+		}
+	}
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 4, settled)
+		for range 4 {
+			r.add(false)
+			time.Sleep(2 * time.Second)
+			r.powerOff(4)
+			time.Sleep(10 * time.Second)
+		}
+		wantMajority(t, r.all[0], true)
+		r.cut(0, 1)
+		time.Sleep(settled)
+		wantMajority(t, r.all[0], false)
+		wantMajority(t, r.all[2], false)
+	})
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 2, 0)
+		r.cut(0)
+		time.Sleep(settled)
+		wantMajority(t, r.all[0], false)
+	})
+}
