@@ -10,9 +10,9 @@ import (
 	"strings"
 )
 
-// A node that starts with another cluster.name at a new address sets its state aside, and takes it back under the former
-// name (keepname.go). The names of those files end with a hash of that cluster's name, so that status can offer this
-// remedy after a restart too, and does not offer it for a file that was damaged.
+// A node that starts with another cluster.name at a new address sets its state aside, and takes it back under the
+// former name (keepname.go). The names of those files end with a hash of that cluster's name, so that status can offer
+// this remedy after a restart too, and does not offer it for a file that was damaged.
 
 func clusterSuffix(cluster string) string {
 	return fmt.Sprintf(".cluster-%08x", crc32.ChecksumIEEE([]byte(cluster)))
