@@ -89,7 +89,7 @@ func Advise(in Input) Report {
 		{pending, "is still failed or on probation, so the length of its absence is not known yet."},
 		{missing, "has not returned. No timeout would have covered that."},
 		{noQuorum, "was declared failed by memberlist's timeout, without a quorum. verdict.silence does not delay that " +
-			"if the host rejects packets or only two members are up. Look for a firewall rule; run `heartbeat links`."},
+			"if the host rejects packets. Look for a firewall rule; run `heartbeat links`."},
 		{outage, fmt.Sprintf("was away for more than %s. That is an outage, which should be detected.", seconds(in.longestWait()))},
 		{unproven, "cannot be judged, because it may have restarted."},
 		{rejected, "kept running while its host refused packets. Look for a firewall rule that rejects gossip."},
