@@ -120,6 +120,7 @@ const (
 	udataSetComment      = 7
 	keyTypeIPv4          = 7
 	keyTypeIPv6          = 8
+	keyTypePort          = 13
 	keyTypeInteger       = 4
 )
 

@@ -26,6 +26,7 @@
 // time to live; the rule of a fault that has ended matches nothing, and its
 // owner clears it away within a second or so. The set's comment says what the
 // fault is, so that [List] can read all from the kernel, whoever owns it.
+// A fault that is limited to ports has them in a second set, such as f1-ports.
 //
 // A [Table.Change] is one netlink transaction: the sets of new faults, all rules
 // anew, and the removal of the sets that are no longer needed. It takes about
@@ -97,6 +98,9 @@ type Fault struct {
 	Peers []netip.Addr `json:"peers"`
 	// Only restricts the fault to one protocol.
 	Only Protocol `json:"only,omitempty"`
+	// Ports restricts the fault to the UDP and TCP packets whose source or destination port is listed, so it covers
+	// both the requests to a port and the responses from it. At most MaxPorts.
+	Ports []uint16 `json:"ports,omitempty"`
 	// Effect is what happens.
 	Effect Effect `json:"effect"`
 	// TTL is when the fault ends by itself, counted from when it is put into

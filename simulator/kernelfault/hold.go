@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// maxHeld bounds the packets that one table holds at a time.
+	// maxHeld bounds the packets that one table holds at a time. The help of --delay and docs/reference/faults.md state
+	// this limit and the next.
 	maxHeld = 8192
 
 	// queueBytes bounds what waits for a limited rate before packets are
@@ -25,7 +26,7 @@ type standing struct {
 	ends time.Time
 }
 
-// flow is one direction of a TCP connection.
+// flow is one direction of a TCP connection, or of an exchange over UDP.
 type flow struct {
 	source         netip.Addr
 	ports          uint32
@@ -86,7 +87,7 @@ func (h *holder) add(p packet, now time.Time) bool {
 	}
 	departs, delay := now, time.Duration(0)
 	for _, s := range h.faults[p.source] {
-		if !s.concerns(p.protocol) || !now.Before(s.ends) {
+		if !s.affects(p) || !now.Before(s.ends) {
 			continue
 		}
 		if s.Effect.Rate > 0 {

@@ -1,11 +1,14 @@
 package kernelfault
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
@@ -55,6 +58,9 @@ func read(ns int) ([]table, error) {
 	if err != nil {
 		return nil, err
 	}
+	ports := make(map[set][]uint16)
+	// A fault's ports have the longer name, and are read before its peers.
+	slices.SortStableFunc(sets, func(a, b set) int { return len(b.name) - len(a.name) })
 	for _, s := range sets {
 		i, ok := index[s.table]
 		if !ok {
@@ -65,7 +71,11 @@ func read(ns int) ([]table, error) {
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, fmt.Errorf("read the set %s of %s: %w", s.name, s.table, err)
 		}
-		tables[i].add(s, elements)
+		if peers, isPorts := strings.CutSuffix(s.name, portsSuffix); isPorts {
+			ports[set{table: s.table, name: peers}] = portsOf(elements)
+			continue
+		}
+		tables[i].add(s, elements, ports[set{table: s.table, name: s.name}])
 	}
 	for _, t := range tables {
 		sortActive(t.Faults)
@@ -73,8 +83,18 @@ func read(ns int) ([]table, error) {
 	return tables, nil
 }
 
+func portsOf(elements []nftables.SetElement) (ports []uint16) {
+	for _, e := range elements {
+		if len(e.Key) == 2 {
+			ports = append(ports, binary.BigEndian.Uint16(e.Key))
+		}
+	}
+	slices.Sort(ports)
+	return ports
+}
+
 // add takes in one set. What it cannot read, a later version may have written.
-func (t *table) add(s set, elements []nftables.SetElement) {
+func (t *table) add(s set, elements []nftables.SetElement, ports []uint16) {
 	if s.name == leaseSet {
 		t.Alive = t.Alive || len(elements) > 0
 		return
@@ -83,6 +103,7 @@ func (t *table) add(s set, elements []nftables.SetElement) {
 	if err != nil || len(elements) == 0 {
 		return
 	}
+	f.Ports = ports
 	a := Active{Fault: f}
 	for _, e := range elements {
 		if p, ok := netip.AddrFromSlice(e.Key); ok {

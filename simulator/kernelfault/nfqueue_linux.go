@@ -160,8 +160,8 @@ func (q *queue) set(faults []*standing) {
 	q.holder.set(faults)
 }
 
-// drops counts the packets dropped because too many were held or the socket was
-// full.
+// drops counts the packets dropped because too many were held, the socket was
+// full, or the kernel emptied the queue.
 func (q *queue) drops() uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -172,8 +172,11 @@ func (q *queue) drops() uint64 {
 func (q *queue) read() {
 	for {
 		err := q.conn.drain(true, func(typ uint16, _ uint32, body []byte) {
-			if typ == nfqMsgPacket {
+			switch typ {
+			case nfqMsgPacket:
 				q.take(body)
+			case unix.NLMSG_ERROR:
+				q.countVanished(body)
 			}
 		})
 		if errors.Is(err, net.ErrClosed) {
@@ -181,6 +184,17 @@ func (q *queue) read() {
 		}
 		q.fire()
 	}
+}
+
+// countVanished counts a packet that the kernel no longer had when its verdict came. The kernel drops all held packets
+// when another table in the namespace is removed, as at the end of a second fault.
+func (q *queue) countVanished(body []byte) {
+	if len(body) < 4 || unix.Errno(-int32(binary.NativeEndian.Uint32(body))) != unix.ENOENT {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.dropped++
 }
 
 // verdictsAtOnce bounds how many packets wait for others while a busy stream is

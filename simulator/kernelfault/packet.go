@@ -111,6 +111,9 @@ func (p *packet) parseTransport(protocol byte, b []byte, size int, first bool) e
 	switch protocol {
 	case protoUDP:
 		p.protocol = UDP
+		if first && len(b) >= 4 {
+			p.flow.ports = binary.BigEndian.Uint32(b)
+		}
 	case protoTCP:
 		p.protocol = TCP
 		if first && len(b) >= 13 {

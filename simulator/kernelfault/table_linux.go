@@ -169,6 +169,7 @@ func (t *Table) change(put []Fault, drop []string) error {
 	}
 	for _, f := range put {
 		f.Peers = unmapped(f.Peers)
+		f.Ports = slices.Compact(slices.Sorted(slices.Values(f.Ports)))
 		t.serial++
 		next[f.ID] = &standing{Fault: f, set: setName(t.serial), ends: now.Add(f.TTL)}
 	}
@@ -207,6 +208,7 @@ func (t *Table) plan(next map[string]*standing, faults []*standing) (*batch, boo
 	for _, s := range faults {
 		if t.faults[s.ID] != s {
 			b.addPeers(s, s.TTL)
+			b.addPorts(s)
 		}
 	}
 	b.addFaults(v4, faults)
@@ -214,8 +216,12 @@ func (t *Table) plan(next map[string]*standing, faults []*standing) (*batch, boo
 		b.addFaults(v6, faults)
 	}
 	for id, s := range t.faults {
-		if next[id] != s {
-			b.deleteSet(s.family(), s.set)
+		if next[id] == s {
+			continue
+		}
+		b.deleteSet(s.family(), s.set)
+		if len(s.Ports) > 0 {
+			b.deleteSet(s.family(), s.set+portsSuffix)
 		}
 	}
 	return b, ipv6
@@ -231,6 +237,7 @@ func (t *Table) Active() []Active {
 		if left := s.ends.Sub(now); left > 0 {
 			f := s.Fault
 			f.Peers = slices.Clone(f.Peers)
+			f.Ports = slices.Clone(f.Ports)
 			out = append(out, Active{Fault: f, Remaining: left})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/netip"
 	"regexp"
+	"slices"
 	"sync"
 	"time"
 )
@@ -14,6 +15,9 @@ const (
 	// MaxPeers bounds the peers of one fault, so that a fault fits into one
 	// netlink transaction with others.
 	MaxPeers = 2048
+
+	// MaxPorts bounds the ports of one fault, for the same reason.
+	MaxPorts = 256
 
 	// MaxFaults bounds the faults that one table has at a time.
 	MaxFaults = 256
@@ -42,6 +46,12 @@ func (f Fault) Validate() error {
 		report("the TTL is %v, but must be more than 0 and at most %v", f.TTL, MaxTTL)
 	}
 	errs = append(errs, checkPeers(f.Peers)...)
+	if len(f.Ports) > MaxPorts {
+		report("%d ports, but a fault has at most %d", len(f.Ports), MaxPorts)
+	}
+	if slices.Contains(f.Ports, 0) {
+		report("port 0 is invalid: use 1 to 65535")
+	}
 	errs = append(errs, f.Effect.check()...)
 	if f.Only == TCP && (f.Effect.Duplicate != 0 || f.Effect.Reorder != 0) {
 		report("only is %q, but duplicate and reorder apply only to UDP packets", TCP)
@@ -118,8 +128,17 @@ func (e Effect) shapes() bool { return e.Delay > 0 || e.Rate > 0 }
 
 // concerns tells whether a fault has to do with a protocol.
 func (f Fault) concerns(p Protocol) bool {
-	if f.Only == "" {
-		return p != otherProtocols
+	if p == otherProtocols {
+		return f.Only == All && len(f.Ports) == 0
 	}
-	return f.Only == All || f.Only == p
+	return f.Only == "" || f.Only == All || f.Only == p
+}
+
+// affects reports whether a fault applies to a packet from one of its peers.
+func (f Fault) affects(p packet) bool {
+	if !f.concerns(p.protocol) {
+		return false
+	}
+	source, destination := uint16(p.flow.ports>>16), uint16(p.flow.ports)
+	return len(f.Ports) == 0 || slices.Contains(f.Ports, source) || slices.Contains(f.Ports, destination)
 }
