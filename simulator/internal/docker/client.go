@@ -12,9 +12,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
-	"os/exec"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -24,35 +21,32 @@ import (
 // Timeout bounds one request. A busy engine takes seconds to start a container.
 const Timeout = time.Minute
 
+// connectTimeout bounds the TCP handshake, and that of TLS.
+const connectTimeout = 10 * time.Second
+
 // ErrNotFound means that the container or image does not exist.
 var ErrNotFound = errors.New("not found in Docker")
 
-// Client talks to one engine over its Unix socket.
+// Client talks to one engine, over a Unix socket or TCP.
 type Client struct {
-	socket    string
+	engine    engine
 	transport *http.Transport
 	version   atomic.Pointer[string] // of the API; nil until the engine has responded
 }
 
 // New returns a client of the engine that the docker command would use. It does not connect yet.
 func New(ctx context.Context) (*Client, error) {
-	host := os.Getenv("DOCKER_HOST")
-	if host == "" {
-		out, err := exec.CommandContext(ctx, "docker", "context", "inspect", "-f", "{{.Endpoints.docker.Host}}").Output()
-		if err != nil && !errors.Is(err, exec.ErrNotFound) {
-			return nil, fmt.Errorf("cannot find the Docker engine: docker context inspect: %w; set DOCKER_HOST", err)
-		}
-		host = cmp.Or(strings.TrimSpace(string(out)), "unix:///var/run/docker.sock")
-	}
-	socket, ok := strings.CutPrefix(host, "unix://")
-	if !ok {
-		return nil, errors.New("the Docker engine is not at a unix:// address: run this command on the engine's host")
+	e, err := findEngine(ctx)
+	if err != nil {
+		return nil, err
 	}
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", socket)
+		return (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, e.network, e.address)
 	}
-	transport := &http.Transport{DialContext: dial, DisableKeepAlives: true, ResponseHeaderTimeout: Timeout}
-	return &Client{socket: socket, transport: transport}, nil
+	return &Client{engine: e, transport: &http.Transport{
+		DialContext: dial, TLSClientConfig: e.tls, TLSHandshakeTimeout: connectTimeout, ResponseHeaderTimeout: Timeout,
+		DisableKeepAlives: true,
+	}}, nil
 }
 
 // preferredVersion is the version of the API that this client is written for, that of Docker 20.10.
@@ -64,13 +58,17 @@ func (c *Client) negotiate(ctx context.Context) (string, error) {
 		return *known, nil
 	}
 	body, err := c.send(ctx, "GET", "/version", nil, nil)
+	if _, refused := errors.AsType[statusError](err); refused || errors.Is(err, ErrNotFound) {
+		// This is not ErrNotFound: there is no engine that could lack a container.
+		return "", fmt.Errorf("cannot reach Docker: the request for its version failed (%v); %s", err, c.engine.advice())
+	}
 	if err != nil {
 		return "", err
 	}
 	defer body.Close()
 	var engine struct{ APIVersion, MinAPIVersion string }
 	if err := json.NewDecoder(body).Decode(&engine); err != nil || engine.APIVersion == "" {
-		return "", fmt.Errorf("%s reports no version of the Docker API: set DOCKER_HOST to the engine's socket", c.socket)
+		return "", fmt.Errorf("%s reports no version of the Docker API: set DOCKER_HOST to the engine's address", c.engine.address)
 	}
 	version := preferredVersion
 	if words.Compare(engine.APIVersion, version) < 0 {
@@ -92,7 +90,7 @@ func (c *Client) open(ctx context.Context, method, path string, header http.Head
 }
 
 func (c *Client) send(ctx context.Context, method, path string, header http.Header, body io.Reader) (io.ReadCloser, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://docker"+path, body)
+	req, err := http.NewRequestWithContext(ctx, method, c.engine.base+path, body)
 	if err != nil {
 		return nil, err
 	}
@@ -101,8 +99,7 @@ func (c *Client) send(ctx context.Context, method, path string, header http.Head
 	}
 	resp, err := c.transport.RoundTrip(req)
 	if err != nil {
-		return nil, cmp.Or(context.Cause(ctx),
-			fmt.Errorf("cannot reach Docker: %w; check that it runs and that this user may open %s", err, c.socket))
+		return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("cannot reach Docker: %w; %s", err, c.engine.advice()))
 	}
 	if resp.StatusCode < http.StatusMultipleChoices {
 		return resp.Body, nil
@@ -113,8 +110,13 @@ func (c *Client) send(ctx context.Context, method, path string, header http.Head
 	if resp.StatusCode == http.StatusNotFound {
 		return nil, fmt.Errorf("%w: %s", ErrNotFound, problem.Message)
 	}
-	return nil, fmt.Errorf("docker: %s", problem.Message)
+	return nil, statusError(problem.Message)
 }
+
+// statusError is the message of a response that reports a failure.
+type statusError string
+
+func (e statusError) Error() string { return "docker: " + string(e) }
 
 // call sends in and decodes the response into out. Either may be nil.
 func (c *Client) call(ctx context.Context, method, path string, in, out any) error {
