@@ -36,6 +36,11 @@ func (a *app) partitions(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	replicas, err := replicaClients(c.Context, c)
+	if err != nil {
+		a.note("the replicas of the service node are not queried: %s", clean(err.Error()))
+	}
+	apis = append(apis, replicas...)
 	views, errs := make([]*httpapi.Members, len(apis)), make([]error, len(apis))
 	var asking sync.WaitGroup
 	for i, api := range apis {

@@ -45,7 +45,12 @@ func (a *app) uiCmd() *cli.Command {
 			if err := a.anyAnswers(c.Context, agents); err != nil {
 				return err
 			}
-			serve, err := a.showPage(ui.New(agents, c.Bool("allow-changes")), c.String("bind"), c.Int("port"), !c.Bool("no-open"))
+			page := ui.New(agents, c.Bool("allow-changes"))
+			page.Replicas = func(ctx context.Context) []*httpapi.Client {
+				replicas, _ := replicaClients(ctx, c) // the page asks again in a second
+				return replicas
+			}
+			serve, err := a.showPage(page, c.String("bind"), c.Int("port"), !c.Bool("no-open"))
 			if err != nil {
 				return err
 			}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,9 +20,16 @@ const maxView = 64 << 20
 func (s *Server) diagnose(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), 3*time.Second)
 	defer cancel()
-	views := make([]*httpapi.Members, len(s.agents))
+	agents := slices.Clone(s.agents)
+	if s.Replicas != nil {
+		for _, replica := range s.Replicas(ctx) {
+			defer replica.Close()
+			agents = append(agents, replica)
+		}
+	}
+	views := make([]*httpapi.Members, len(agents))
 	var asking sync.WaitGroup
-	for i, agent := range s.agents {
+	for i, agent := range agents {
 		asking.Go(func() {
 			answer, err := agent.Get(ctx, "/v1/members", nil, http.Header{})
 			if err != nil {

@@ -66,6 +66,9 @@ type Server struct {
 	Entered func()
 	// Simulated says that the agents are nodes of a simulation.
 	Simulated bool
+	// Replicas, when not nil, returns further agents whose views count toward naming a partition. It is called for each
+	// finding, because they come and go. The server closes them.
+	Replicas func(context.Context) []*httpapi.Client
 }
 
 // New makes a server with a fresh token. The page begins with what the first

@@ -352,6 +352,7 @@ func testComposeLifecycle(t *testing.T, p *project) {
 	p.must(2*time.Minute, p.with("stop", "n5")...)
 	become("n5", "left", 1, 2, 3, 4)
 
+	finding := startComposeUI(t, p) // before the replicas exist
 	p.must(3*time.Minute, p.with("up", "-d", "--scale", "node=2", "node")...)
 	added := strings.Fields(p.container("node"))
 	if len(added) != 2 {
@@ -360,4 +361,5 @@ func testComposeLifecycle(t *testing.T, p *project) {
 	for _, id := range added {
 		become(id[:12], "alive", 1)
 	}
+	testScaledSplit(t, p, finding)
 }
