@@ -15,6 +15,8 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"sync/atomic"
+	"time"
 
 	"heartbeat/simulator/internal/docker"
 )
@@ -28,15 +30,52 @@ func (p *Partition) helperName(i int) string { return fmt.Sprintf("heartbeat-fau
 
 // helper is the connection to a helper container.
 type helper struct {
-	conn   io.ReadWriteCloser
-	output *bufio.Scanner
+	conn    io.ReadWriteCloser
+	replies chan string   // the lines of its output, except for drop reports
+	done    chan struct{} // closed at the end of its output
+	dropped atomic.Uint64
 }
 
-// startHelper starts a container in the network namespace of target i.
-func (h *Host) startHelper(ctx context.Context, p *Partition, i int, name string) (helper, error) {
+// attach connects to a helper container.
+func (h *Host) attach(ctx context.Context, name string) (*helper, error) {
+	conn, err := h.docker.Attach(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	attached := &helper{conn: conn, replies: make(chan string, 1), done: make(chan struct{})}
+	go attached.read()
+	return attached, nil
+}
+
+func (h *helper) read() {
+	defer close(h.done)
+	defer close(h.replies)
+	defer h.detach()
+	for output := bufio.NewScanner(h.conn); output.Scan(); {
+		if dropped := parseDropReport(output.Bytes()); dropped > 0 {
+			h.dropped.Store(dropped)
+			continue
+		}
+		select {
+		case h.replies <- output.Text():
+		default: // an order has one reply, so this is a further line of an error
+		}
+	}
+}
+
+// parseDropReport returns 0 for any other line.
+func parseDropReport(line []byte) uint64 {
+	var report dropReport
+	_ = json.Unmarshal(line, &report)
+	return report.Dropped
+}
+
+// startHelper starts a container in the network namespace of target i. The result may need to be detached even after
+// an error.
+func (h *Host) startHelper(ctx context.Context, p *Partition, i int, name string) (*helper, error) {
 	record, err := json.Marshal(p)
 	if err != nil {
-		return helper{}, err
+		return nil, err
 	}
 	cfg := docker.Config{
 		Image: p.Image, User: "0:0", Entrypoint: []string{executable}, Cmd: []string{"fault", "helper"},
@@ -48,32 +87,56 @@ func (h *Host) startHelper(ctx context.Context, p *Partition, i int, name string
 		CapDrop: []string{"ALL"}, CapAdd: []string{"NET_ADMIN"}, SecurityOpt: []string{"no-new-privileges"},
 	}, nil)
 	if err != nil {
-		return helper{}, err
+		return nil, err
 	}
-	conn, err := h.docker.Attach(ctx, id)
+	attached, err := h.attach(ctx, id)
 	if err != nil {
-		return helper{}, err
+		return nil, err
 	}
-	return helper{conn, bufio.NewScanner(conn)}, h.docker.Start(ctx, id)
+	return attached, h.docker.Start(ctx, id)
+}
+
+// stopHelper removes the helper of target i, and takes its count of dropped packets. It succeeds only if the helper has
+// removed its rules.
+func (h *Host) stopHelper(ctx context.Context, p *Partition, i int) error {
+	s := &p.sides[i]
+	if s.helper == nil && p.delays() {
+		s.helper, _ = h.attach(ctx, p.helperName(i)) // to another process's helper, which may be gone
+	}
+	err := h.docker.Stop(ctx, p.helperName(i))
+	if s.helper == nil {
+		return err
+	}
+	if p.delays() {
+		select {
+		case <-s.helper.done:
+		case <-time.After(2 * time.Second): // it could not be stopped, so its last report must do
+		}
+	}
+	s.helper.detach()
+	s.dropped += s.helper.dropped.Load()
+	s.helper = nil
+	return err
 }
 
 // send waits until the helper has carried out an order, and returns the addresses of its namespace.
-func (h helper) send(ctx context.Context, o order) (addresses []netip.Addr, err error) {
+func (h *helper) send(ctx context.Context, o order) (addresses []netip.Addr, err error) {
 	ctx, cancel := context.WithTimeout(ctx, docker.Timeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, h.detach)()
 	err = json.NewEncoder(h.conn).Encode(o) // if the helper has failed, its output explains more
-	if !h.output.Scan() {
-		return nil, fmt.Errorf("the helper did not respond: %w", cmp.Or(context.Cause(ctx), err, h.output.Err(), io.EOF))
+	reply, ok := <-h.replies
+	if !ok {
+		return nil, fmt.Errorf("the helper did not respond: %w", cmp.Or(context.Cause(ctx), err, io.EOF))
 	}
-	if json.Unmarshal(h.output.Bytes(), &addresses) != nil {
-		return nil, fmt.Errorf("the helper failed: %s", h.output.Text())
+	if json.Unmarshal([]byte(reply), &addresses) != nil {
+		return nil, fmt.Errorf("the helper failed: %s", reply)
 	}
 	return addresses, nil
 }
 
-func (h helper) detach() {
-	if h.conn != nil {
+func (h *helper) detach() {
+	if h != nil {
 		_ = h.conn.Close()
 	}
 }

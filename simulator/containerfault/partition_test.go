@@ -76,6 +76,8 @@ func (e *fakeEngine) attach(w http.ResponseWriter, name string) {
 		e.mu.Lock()
 		if o.Step == e.failAt && strings.HasSuffix(name, "-2") {
 			reply = "no nftables\n"
+		} else if o.Step == stepPrepareExtended { // as from the helper of 0.10.0
+			reply = `heartbeat: unknown step "prepare-extended": use an image of the same heartbeat version` + "\n"
 		} else if o.Step == stepApply {
 			e.applied++
 		}
@@ -125,5 +127,12 @@ func TestApplyIsAllOrNothing(t *testing.T) {
 			t.Errorf("%+v: %v, with %d sides applied and %d helpers left", c, err, e.applied, len(e.helpers))
 		}
 		e.mu.Unlock()
+		if c.left == 0 {
+			continue
+		}
+		r.Ports = []uint16{7946}
+		if _, err := host.Apply(t.Context(), r, "old"); !strings.Contains(fmt.Sprint(err), "the image old is too old for --port") {
+			t.Errorf("with a port and an old image: %v", err)
+		}
 	}
 }

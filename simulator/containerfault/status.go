@@ -40,56 +40,130 @@ type Status struct {
 	// Escaped names the running containers that belong in a group but have no rules: those of `compose run`, and
 	// replicas that were added later.
 	Escaped []string `json:"escaped,omitempty"`
+	// Overflow is what Partition.Dropped would be now, if the engine's logging driver can be read.
+	Overflow uint64 `json:"dropped,omitempty"`
 }
 
-// Check compares a partition with its containers. A stopped container reaches nobody, so it is a problem only if
-// another has taken its address, which the other sides still cut off.
+// Check compares a partition with its containers.
 func (h *Host) Check(ctx context.Context, p *Partition) (Status, error) {
 	s := Status{Partition: p, Problems: []string{}}
-	for i, t := range p.Targets {
-		helper, helperErr := h.docker.Inspect(ctx, p.helperName(i))
-		now, targetErr := h.docker.Inspect(ctx, t.Name) // by name, to find a container that Compose has recreated
-		for _, err := range []error{helperErr, targetErr} {
-			if err != nil && !errors.Is(err, docker.ErrNotFound) {
-				return s, err
-			}
+	seen, err := h.observe(ctx, p)
+	if err != nil {
+		return s, err
+	}
+	for i, o := range seen {
+		t := p.Targets[i]
+		s.Remaining = max(s.Remaining, time.Until(o.helper.State.StartedAt.Add(p.TTL-t.Late)))
+		if problem := p.problem(t, o); problem != "" {
+			s.Problems = append(s.Problems, problem)
 		}
-		s.Remaining = max(s.Remaining, time.Until(helper.State.StartedAt.Add(p.TTL)))
-		switch {
-		case !now.State.Running:
-			holder, err := h.holderOf(ctx, t)
-			if err != nil {
-				return s, err
-			}
-			if holder != "" {
-				s.Problems = append(s.Problems, fmt.Sprintf("%s has stopped, and the fault now hits %.12s at its address", t.Name, holder))
-			}
-		case !now.State.StartedAt.Equal(t.Started):
-			s.Problems = append(s.Problems, t.Name+" restarted and lost its rules")
-		case slices.ContainsFunc(addressesOf(now), func(a string) bool { return !slices.Contains(t.Addresses, a) }):
-			s.Problems = append(s.Problems, t.Name+" has a new address, which is not cut off")
-		case !helper.State.Running:
-			s.Problems = append(s.Problems, "the helper of "+t.Name+" has exited")
+		if p.delays() && o.helper.Up() {
+			line, _ := h.docker.LastLine(ctx, o.helper.ID) // Heal has the count in any case
+			s.Overflow += parseDropReport(line)
 		}
 	}
 	others, err := h.outsiders(ctx, p)
 	for _, other := range others {
-		if p.Isolates || slices.Contains(slices.Concat(p.Groups...), other.Labels[docker.ServiceLabel]) {
+		if other.Up() {
 			s.Escaped = append(s.Escaped, other.Name())
 		}
 	}
 	return s, err
 }
 
+// observation is the current state of a target. A container that does not exist has the zero value.
+type observation struct {
+	container, helper docker.Container
+	holder            string // the ID of another container that has an address of the stopped target
+}
+
+// ranAgain reports whether the container has started since the target got its rules.
+func (o observation) ranAgain(t Target) bool {
+	started := o.container.State.StartedAt
+	return !started.IsZero() && !started.Equal(t.Started)
+}
+
+// observe returns an observation for each target.
+func (h *Host) observe(ctx context.Context, p *Partition) ([]observation, error) {
+	seen := make([]observation, len(p.Targets))
+	for i, t := range p.Targets {
+		helper, helperErr := h.docker.Inspect(ctx, p.helperName(i))
+		container, targetErr := h.docker.Inspect(ctx, t.Name) // by name, to find a container that Compose has recreated
+		for _, err := range []error{helperErr, targetErr} {
+			if err != nil && !errors.Is(err, docker.ErrNotFound) {
+				return nil, err
+			}
+		}
+		seen[i] = observation{container: container, helper: helper}
+		if container.Up() {
+			continue
+		}
+		holder, err := h.holderOf(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		seen[i].holder = holder
+	}
+	return seen, nil
+}
+
+// problem returns the reason why the partition does not hold at a target now, or "". A stopped container reaches nobody,
+// so it is a problem only if another has taken its address, which the other sides still cut off.
+func (p *Partition) problem(t Target, o observation) string {
+	isNew := func(address string) bool { return !slices.Contains(t.Addresses, address) }
+	switch {
+	case !o.container.Up() && p.SurviveRestarts:
+		return "" // Watch has the other sides release an address that is taken
+	case o.container.State.Restarting:
+		return p.lostRules(t, "is restarting")
+	case !o.container.Up() && o.holder != "":
+		return fmt.Sprintf("%s has stopped, and the fault now hits %.12s at its address", t.Name, o.holder)
+	case !o.container.Up():
+		return ""
+	case o.ranAgain(t):
+		return p.lostRules(t, "restarted")
+	case slices.ContainsFunc(addressesOf(o.container.NetworkSettings), isNew):
+		return t.Name + " has a new address, which is not cut off"
+	case !o.helper.State.Running:
+		return "the helper of " + t.Name + " has exited"
+	}
+	return ""
+}
+
+func (p *Partition) lostRules(t Target, how string) string {
+	text := t.Name + " " + how + " and lost its rules"
+	if !p.SurviveRestarts {
+		text += " (--survive-restarts keeps a partition across restarts)"
+	}
+	return text
+}
+
 // holderOf returns the ID of another container that has one of the target's addresses, or "".
 func (h *Host) holderOf(ctx context.Context, t Target) (string, error) {
 	all, err := h.docker.List(ctx)
 	for _, c := range all {
-		for _, address := range addressesOf(docker.Container{NetworkSettings: c.NetworkSettings}) {
-			if c.ID != t.ID && slices.Contains(t.Addresses, address) {
+		for _, address := range addressesOf(c.NetworkSettings) {
+			if c.Name() != t.Name && slices.Contains(t.Addresses, address) {
 				return c.ID, nil
 			}
 		}
 	}
 	return "", err
+}
+
+// outsiders returns the containers of the partition's project, running or not, that have a network and belong in a
+// group, but are not targets.
+func (h *Host) outsiders(ctx context.Context, p *Partition) ([]docker.Summary, error) {
+	if p.Project == "" {
+		return nil, nil
+	}
+	all, err := h.docker.List(ctx, docker.ProjectLabel+"="+p.Project)
+	return slices.DeleteFunc(all, func(s docker.Summary) bool {
+		belongs := p.Isolates || slices.Contains(slices.Concat(p.Groups...), s.Labels[docker.ServiceLabel])
+		isTarget := slices.ContainsFunc(p.Targets, func(t Target) bool { return t.ID == s.ID || t.Name == s.Name() })
+		if !belongs || isTarget {
+			return true
+		}
+		return !hasNetwork(s.NetworkSettings) || docker.ProjectOf(s.Labels) != p.Project
+	}), err
 }

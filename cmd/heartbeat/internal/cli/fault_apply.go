@@ -45,10 +45,10 @@ func effectFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "reset", Usage: "like --reject, but answer TCP with resets"},
 		&cli.StringFlag{Name: "loss", Usage: "drop this `SHARE` of packets, such as 20%"},
 		&cli.StringFlag{Name: "duplicate", Usage: "duplicate this `SHARE` of the UDP packets sent to the peers"},
-		&cli.DurationFlag{Name: "delay", Usage: "delay packets by this `DURATION`, such as 40ms"},
+		&cli.DurationFlag{Name: "delay", Usage: "delay packets by this `DURATION`, such as 40ms; at most 8192 packets wait at a receiver, and further ones are dropped and reported"},
 		&cli.DurationFlag{Name: "jitter", Usage: "vary the delay by up to this `DURATION` in either direction"},
 		&cli.StringFlag{Name: "reorder", Usage: "let this `SHARE` of UDP packets skip the delay, which reorders them"},
-		&cli.StringFlag{Name: "rate", Usage: "limit the bandwidth from each peer to `RATE`, such as 1mbit"},
+		&cli.StringFlag{Name: "rate", Usage: "limit the bandwidth from each peer to `RATE`, such as 1mbit; UDP beyond a backlog of 64 KiB is dropped and reported"},
 		&cli.StringFlag{Name: "only", Usage: "affect only this `PROTOCOL`: udp or tcp"},
 		&cli.DurationFlag{Name: "for", Usage: "remove the fault after this `DURATION`, at most 168h"},
 	}
@@ -173,10 +173,19 @@ func (a *app) applyFaults(c *cli.Context, namespace int, faults []kernelfault.Fa
 		return err
 	}
 	end, err := stayInEffect(c.Context, table, over.C)
+	a.noteDropped("the fault", table.Dropped())
 	if err = errors.Join(err, table.Close()); err != nil {
 		return err
 	}
 	return a.print(end)
+}
+
+// noteDropped reports loss that the user has not asked for.
+func (a *app) noteDropped(fault string, packets uint64) {
+	if packets > 0 {
+		a.note("%s dropped %s instead of delaying them: a receiver holds at most 8192 packets, and 64 KiB of UDP per peer "+
+			"with --rate, and loses them when another fault there ends", clean(fault), plural(int(packets), "packet"))
+	}
 }
 
 // lookEvery is how often it is looked whether faults are still there; the table
@@ -226,7 +235,9 @@ func (a *app) faultOutput() io.Writer {
 }
 
 // effectText says what a fault does, such as "loss 20%, delay 40ms ± 5ms (udp)".
-func effectText(f kernelfault.Fault) string {
+func effectText(f kernelfault.Fault) string { return effectWords(f) + scopeText(f) }
+
+func effectWords(f kernelfault.Fault) string {
 	var words []string
 	e := f.Effect
 	if e.Cut {
@@ -237,13 +248,17 @@ func effectText(f kernelfault.Fault) string {
 	} else if e.Reject {
 		words = append(words, "reject")
 	}
-	share := func(name string, v float64) {
+	share := func(name string, v float64, of string) {
 		if v > 0 {
-			words = append(words, name+" "+scenario.Fraction(v).String())
+			words = append(words, name+" "+scenario.Fraction(v).String()+of)
 		}
 	}
-	share("loss", e.Loss)
-	share("duplicate", e.Duplicate)
+	ofUDP := " of UDP"
+	if f.Only == kernelfault.UDP {
+		ofUDP = ""
+	}
+	share("loss", e.Loss, "")
+	share("duplicate", e.Duplicate, ofUDP)
 	if e.Delay > 0 {
 		text := "delay " + e.Delay.String()
 		if e.Jitter > 0 {
@@ -251,15 +266,26 @@ func effectText(f kernelfault.Fault) string {
 		}
 		words = append(words, text)
 	}
-	share("reorder", e.Reorder)
+	share("reorder", e.Reorder, ofUDP)
 	if e.Rate > 0 {
 		words = append(words, "rate "+scenario.Rate(e.Rate).String())
 	}
-	text := strings.Join(words, ", ")
+	return strings.Join(words, ", ")
+}
+
+// scopeText says to which packets a fault is limited, such as " (udp, port 7946)".
+func scopeText(f kernelfault.Fault) string {
+	var limits []string
 	if f.Only != "" && f.Only != kernelfault.All {
-		text += " (" + clean(string(f.Only)) + ")"
+		limits = append(limits, clean(string(f.Only)))
 	}
-	return text
+	for _, port := range f.Ports {
+		limits = append(limits, fmt.Sprint("port ", port))
+	}
+	if len(limits) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(limits, ", ") + ")"
 }
 
 // peerList is the addresses in order, the first few of them.

@@ -34,14 +34,11 @@ func (a *app) partitionDuring(ctx context.Context, host *containerfault.Host, p 
 		defer exited()
 		result <- a.runCommand(ctx, command)
 	}()
-	broken := a.watchPartition(running, host, p)
-	switch expired := !time.Now().Before(p.Ends); {
-	case broken == nil && expired && !timed:
+	broken := host.Watch(running, p, a.notePartition)
+	if expired := !time.Now().Before(p.Ends); broken == nil && expired && !timed {
 		broken = fmt.Errorf("the partition ended before the command, at its limit of %v: set a longer one with --for", commandLimit)
-	case broken == nil && !expired && ctx.Err() == nil:
-		_, broken = checkPartition(ctx, host, p) // it may have broken since the last poll
 	}
-	healing := host.Heal(ctx, p)
+	healing := a.heal(ctx, host, p)
 	if healing == nil {
 		fmt.Fprintln(a.stderr, "healed "+groupsText(p))
 	}
