@@ -91,7 +91,8 @@ func (p *Partition) updatePeers(ctx context.Context, i int) error {
 	if s.applied && slices.Equal(s.peers, p.peers(i)) {
 		return nil
 	}
-	return p.apply(ctx, i, p.elapsed())
+	// A canceled order would detach a helper that still has rules, and a tied one would then exit.
+	return p.apply(context.WithoutCancel(ctx), i, p.elapsed())
 }
 
 func (p *Partition) elapsed() time.Duration { return p.TTL - time.Until(p.Ends) }
