@@ -107,8 +107,8 @@ func (h *Host) observe(ctx context.Context, p *Partition) ([]observation, error)
 	return seen, nil
 }
 
-// problem returns the reason why the partition does not hold at a target now, or "". A stopped container reaches nobody,
-// so it is a problem only if another has taken its address, which the other sides still cut off.
+// problem returns the reason why the partition does not hold at a target now, or "". A stopped container reaches
+// nobody, so it is a problem only if another has taken its address, which the other sides still cut off.
 func (p *Partition) problem(t Target, o observation) string {
 	isNew := func(address string) bool { return !slices.Contains(t.Addresses, address) }
 	switch {

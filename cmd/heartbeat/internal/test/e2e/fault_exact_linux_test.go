@@ -247,7 +247,7 @@ func testSurvivingRestarts(t *testing.T, b *boxes) {
 	fault.heal()
 
 	t.Log("the kernel ends restored rules at the original time, after the command and the helpers are killed")
-	const ttl = 12 * time.Second
+	const ttl = 15 * time.Second
 	fault = b.partition("db app --survive-restarts --for " + ttl.String())
 	ends := time.Now().Add(ttl)
 	b.docker("restart", app)
