@@ -51,6 +51,10 @@ func planExtra(exps []*Experiment, arms []Arm, opts Options) (extra, error) {
 		runs += opts.seedsOf(e).Len()
 	}
 	x := extraFor(exps, planned)
+	essential := x.DeadHost && settingVaries(planned)
+	if opts.OnlyEssentialExtra && !essential {
+		return extra{}, nil
+	}
 	if x == (extra{}) || opts.WantExtra == nil {
 		return x, nil
 	}
@@ -84,6 +88,22 @@ func extraFor(exps []*Experiment, arms []result.Arm) (x extra) {
 func tunesDetector(key string) bool {
 	section, _, _ := strings.Cut(key, ".")
 	return slices.Contains([]string{"probe", "suspicion", "verdict", "gossip"}, section)
+}
+
+// settingVaries reports whether the arms differ in a setting of the detector. The defaults of two different detectors
+// do not count.
+func settingVaries(arms []result.Arm) bool {
+	first := make(map[string]*result.Result) // by detector
+	for _, a := range arms {
+		detector := a.Result.Scenario.Detector
+		if first[detector] == nil {
+			first[detector] = a.Result
+		}
+		if slices.ContainsFunc(a.Set, tunesDetector) || detectorsDiffer(first[detector], a.Result) {
+			return true
+		}
+	}
+	return false
 }
 
 func detectorsDiffer(a, b *result.Result) bool {

@@ -48,6 +48,9 @@ type Options struct {
 	// It is called before the first run, and Progress then covers the added runs. If it is nil, they are always added,
 	// and Progress is not told of them.
 	WantExtra func(runs int, faults string) bool
+	// OnlyEssentialExtra adds those runs only if a setting of the detector varies and the scenario has no dead host.
+	// Without them, a longer timeout would then look free.
+	OnlyEssentialExtra bool
 	// TraceDir, when not empty, gets the trace of each seed, as
 	// seed-N.trace.jsonl.
 	TraceDir string

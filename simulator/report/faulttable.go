@@ -86,7 +86,8 @@ func (p *phrases) add(applies bool, format string, args ...any) {
 func stateRemark(name string, s result.State, cases int, views float64, details bool) string {
 	var p phrases
 	p.add(s.In < cases || s.After.Count == 0 || details, "in %d of %s", s.In, many(cases, "case"))
-	p.add(views > 0 && views < 1, "in %.0f%% of the node pairs", min(max(100*views, 1), 99))
+	partial := views > 0 && views < 1
+	p.add(details && partial, "in %.0f%% of the node pairs", min(max(100*views, 1), 99))
 	p.add(details && s.After.Count > 0, "after %s", timesText(s.After))
 	p.add(details && s.For.Count > 0, "for %s", timesText(s.For))
 	if s.In == 0 || len(p)+s.Nodes == 0 {

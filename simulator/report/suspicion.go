@@ -42,8 +42,9 @@ func briefSpan(n oracle.Number) string {
 	return fmt.Sprintf("%.0fms", 1000*float64(n))
 }
 
-// suspicionsText sums up the suspicions of all runs. It is empty without any.
-func suspicionsText(r *result.Result) string {
+// suspicionsText sums up the suspicions of all runs. It is empty without any. The speed of dissemination needs details
+// unless it stands for all suspicions.
+func suspicionsText(r *result.Result, details bool) string {
 	d := disseminationOf(r)
 	if d.Suspicions == 0 {
 		return ""
@@ -53,6 +54,9 @@ func suspicionsText(r *result.Result) string {
 	after, reached := median("dissemination")(r)
 	who := "all nodes"
 	if len(d.Times) < d.Suspicions {
+		if !details {
+			return strings.Join(p, "")
+		}
 		who = count(len(d.Times)) + " reached all nodes, which"
 	}
 	p.add(reached, "; %s know after %s", who, briefSpan(after))
@@ -107,7 +111,7 @@ func (p *page) suspicion(r *result.Result) {
 	}
 	parts = append(parts, p.chart("suspicion", whole), part{Pre: s.String()})
 	var notes phrases
-	notes.add(disseminationOf(r).Suspicions > 1, "In all runs: %s.", suspicionsText(r))
+	notes.add(disseminationOf(r).Suspicions > 1, "In all runs: %s.", suspicionsText(r, true))
 	notes.add(seenLate(r), seenLateNote)
 	parts = append(parts, part{Text: strings.Join(notes, " ")})
 	title := fmt.Sprintf("One suspicion, in seed %d", run.Seed)

@@ -18,11 +18,13 @@ var shortNames = map[string]string{
 	"cpu":        "cluster.cpu",
 	"uplink":     "network.uplink",
 	"loss":       "network.loss",
+	"latency":    "network.latency",
+	"jitter":     "network.jitter",
 }
 
 // Set overrides one value: a key of cluster, network or a zone with its place in the file (network.loss,
 // cluster.join.within, zones.east.uplink), seeds, duration, one of the short names nodes, profile, detector, encryption,
-// converged, cpu, uplink and loss, any setting of the nodes (probe.interval), or a value of a step
+// converged, cpu, uplink, loss, latency and jitter, any setting of the nodes (probe.interval), or a value of a step
 // (timeline[1].for, or for and link.loss if only one step has them). The value is written as in a file.
 //
 // Set checks the value by itself. Whether it goes with the rest, such as fewer nodes with a timeline that
@@ -195,7 +197,7 @@ func lookup(v reflect.Value, path string) (reflect.Value, bool) {
 func (s *Scenario) setSetting(origin, key, value string) error {
 	key = strings.TrimPrefix(key, "cluster.settings.")
 	if s.check.setting == nil {
-		return fmt.Errorf("%s: unknown key: use one of %s, or a path such as network.latency",
+		return fmt.Errorf("%s: unknown key: use one of %s, or a path such as cluster.warmup",
 			origin, strings.Join(slices.Sorted(maps.Keys(shortNames)), ", "))
 	}
 	if err := s.check.setting(key, value); err != nil {

@@ -314,7 +314,7 @@ func TestSetWithoutEffect(t *testing.T) {
 func TestSetWithoutKnowingSettings(t *testing.T) {
 	s := parse(t, inCluster(3))
 	err := s.Set("probe.interval", "1s")
-	if want := "--set probe.interval=1s: unknown key: use one of converged, cpu, detector, encryption, loss, nodes, profile, uplink, or a path"; err == nil || !strings.HasPrefix(err.Error(), want) {
+	if want := "--set probe.interval=1s: unknown key: use one of converged, cpu, detector, encryption, jitter, latency, loss, nodes, profile, uplink, or a path"; err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %s...", err, want)
 	}
 }

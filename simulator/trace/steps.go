@@ -61,9 +61,33 @@ func (n *narrator) fault() {
 }
 
 func (n *narrator) accusation() {
-	if e := n.s.events[0]; e.kind == suspected {
-		text := n.names[e.observer] + " suspects " + n.subject + incarnation(" (incarnation %d)", e)
-		n.say(e.at, "accusation", text, n.known(n.dissemination(n.s)))
+	e := n.s.events[0]
+	if e.kind != suspected {
+		n.origin(e)
+		return
+	}
+	text := n.names[e.observer] + " suspects " + n.subject + incarnation(" (incarnation %d)", e)
+	n.say(e.at, "accusation", text, n.known(n.dissemination(n.s)))
+}
+
+// origin says where a verdict began whose observer has recorded no suspicion. It may have copied another node's verdict,
+// or have missed a refutation during the warm-up, which the trace does not cover.
+func (n *narrator) origin(verdict event) {
+	for _, earlier := range slices.Backward(n.suspicions()) {
+		first := earlier.events[0]
+		if earlier.subject != n.s.subject || first.kind != suspected || first.at > verdict.at {
+			continue
+		}
+		decided := slices.ContainsFunc(earlier.events, func(e event) bool { return e.kind == failed && e.at <= verdict.at })
+		if decided || first.incarnation == verdict.incarnation || verdict.incarnation == 0 {
+			text := n.names[first.observer] + " suspects " + n.subject + incarnation(" (incarnation %d)", first)
+			n.say(first.at, "accusation", text, "")
+			return
+		}
+	}
+	if fault, _ := n.cause(n.s); fault == nil || verdict.falsePositive {
+		text := n.subject + " was suspected before time 0, in the warm-up" + incarnation(" (incarnation %d)", verdict)
+		n.say(0, "accusation", text, "")
 	}
 }
 

@@ -62,6 +62,10 @@ func TestTell(t *testing.T) {
 			"1 power-off n3; 1 power-off n4; 7 n1,n2 failed n3 1; 8 n1,n2 failed n4 1; 60 start n4; 61 n4 failed n3 1",
 			`1.00s 2 nodes lose power
 			7.00s n1 declares n3 failed all 2 see it failed by 7.01s`, "[]"},
+		"a suspicion from the warm-up": {"5 n2 suspected n4 2; 6 n1 failed! n4 1",
+			"0.00s n4 was suspected before time 0, in the warm-up (incarnation 1) 6.00s n1 wrongly declares n4 failed", "[]"},
+		"a verdict that follows another node's suspicion": {"1 n2 suspected n4 2; 5 n2 failed n4 2; 6 n1 failed! n4 1",
+			"1.00s n2 suspects n4 (incarnation 2) 6.00s n1 wrongly declares n4 failed", "[]"},
 		"a late refutation": {"1 n1,n2 suspected n4 1; 2 n2 refuted n4 2; 7 n1 failed! n4 1; 9 n1 joined n4 2",
 			"by 7.00s 9.00s the refutation reaches n1 too late", "[]"},
 		"a lost refutation": {"1 n1,n2 suspected n4 1; 2 n2 refuted n4 2; 7 n1 failed! n4 1",

@@ -62,12 +62,12 @@ func seedsFlag() cli.Flag {
 }
 
 func overrideFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "set", Usage: "override `KEY=VALUE`, such as nodes, loss, for (a fault's duration), link.loss, zones.NAME.latency or any node setting (repeatable)"}
+	return &cli.StringSliceFlag{Name: "set", Usage: "override `KEY=VALUE`, such as nodes, loss, latency, for (a fault's duration), link.loss, zones.NAME.latency or any node setting (repeatable)"}
 }
 
 // isOverride reports whether a command takes the key with --set.
 func isOverride(c *cli.Command, key string) bool {
-	short := []string{"nodes", "loss", "duration", "profile", "detector", "encryption", "for"}
+	short := []string{"nodes", "loss", "latency", "jitter", "duration", "profile", "detector", "encryption", "for"}
 	return findFlag(c.Flags, "set") != nil && (slices.Contains(short, key) || strings.Contains(key, "."))
 }
 
@@ -202,17 +202,13 @@ func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end 
 	return s, nil
 }
 
-const extraRunsHelp = "If detectors differ, --details and --out add runs with faults that the scenario lacks.\n"
+const extraRunsHelp = "If a setting of the detector varies and the scenario has no dead host, extra runs add the\n" +
+	"faults that it lacks. With --details, they do so whenever the detectors differ.\n"
 
-// offerExtra lets a sweep or comparison add its extra runs only for the full report, and says what they are for. runs
-// and end are those of newSimulation.
-func (s *simulation) offerExtra(runs int, end time.Duration) {
-	s.opts.WantExtra = func(extra int, faults string) bool {
-		if !s.report.Details && s.out == "" {
-			s.note("--details also tests these faults: " + faults)
-			return false
-		}
-		s.note("adding " + plural(extra, "extra run") + " with these faults: " + faults)
+// countExtra adds the extra runs of a sweep or comparison to the progress. runs and end are those of newSimulation.
+func (s *simulation) countExtra(runs int, end time.Duration) {
+	s.opts.OnlyEssentialExtra = !s.report.Details
+	s.opts.WantExtra = func(extra int, _ string) bool {
 		s.show.Progress = s.app.newProgress(runs+extra, end)
 		return true
 	}

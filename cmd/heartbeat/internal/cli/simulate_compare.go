@@ -61,7 +61,7 @@ func (a *app) simulateCompare(c *cli.Context) error {
 	if engines != nil {
 		comparison, err = simulator.CompareEngines(c.Context, e, engines, s.opts)
 	} else {
-		s.offerExtra(len(arms)*seeds.Len(), e.Scenario.End())
+		s.countExtra(len(arms)*seeds.Len(), e.Scenario.End())
 		comparison, err = simulator.Compare(c.Context, e, arms, s.opts)
 	}
 	if err = s.finish(err); comparison == nil {

@@ -34,6 +34,7 @@ func (a *app) simulateRunCmd() *cli.Command {
 			"reports/NAME, where NAME is the scenario's name.",
 		Flags: append([]cli.Flag{
 			seedsFlag(), agentConfigFlag(), overrideFlag(), engineFlag(),
+			&cli.StringSliceFlag{Name: "arm", Usage: "run with one `ARM` of compare, such as memberlist for upstream memberlist alone"},
 			&cli.BoolFlag{Name: "watch", Usage: "show one run live in the browser, with the ground truth next to the nodes' views"},
 			&cli.Float64Flag{Name: "speed", Value: 2, Usage: "with --watch, run this many `TIMES` faster than real time, from 0.2 to 100"},
 			&cli.BoolFlag{Name: "no-open", Usage: "with --watch, print the URL instead of opening a browser"},
@@ -45,6 +46,10 @@ func (a *app) simulateRunCmd() *cli.Command {
 
 func (a *app) simulateRun(c *cli.Context) error {
 	e, applied, err := loadExperiment(c)
+	if err != nil {
+		return err
+	}
+	e, err = withArm(e, c.StringSlice("arm"))
 	if err != nil {
 		return err
 	}
@@ -122,6 +127,25 @@ func (a *app) simulateRun(c *cli.Context) error {
 		return err
 	}
 	return notKept(res.Scenario.Name, res.Checks, res.Summary.BrokenOff)
+}
+
+// withArm applies the --arm of run, if there is one.
+func withArm(e *simulator.Experiment, texts []string) (*simulator.Experiment, error) {
+	if len(texts) == 0 {
+		return e, nil
+	}
+	if len(texts) > 1 {
+		return nil, usagef("run takes one --arm: use `heartbeat simulate compare` for several")
+	}
+	arm, err := simulator.ParseArm(texts[0])
+	if err != nil {
+		return nil, usagef("--arm: %w", err)
+	}
+	if arm.Scenario != nil {
+		return nil, usagef("--arm %s is a scenario: run it with `heartbeat simulate run %[1]s`", quoted(texts[0]))
+	}
+	e, err = e.With(arm.Set...)
+	return e, cannotRun(err)
 }
 
 // kept are the names of the traces of a result's runs.

@@ -60,7 +60,7 @@ func (a *app) simulateSweep(c *cli.Context) error {
 		return err
 	}
 	s.note(applied)
-	s.offerExtra(points*seeds.Len(), e.Scenario.End())
+	s.countExtra(points*seeds.Len(), e.Scenario.End())
 	sweep, err := simulator.Sweep(c.Context, e, params, s.opts)
 	if err = s.finish(err); sweep == nil {
 		return cannotRun(err)
