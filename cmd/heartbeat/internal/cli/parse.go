@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -207,6 +208,9 @@ func takesGlobal(verb *cli.Command, name string) bool {
 	return verb.Category == categoryAsk || name == flagNoColor
 }
 
+// errNoSubcommand is a usage error that comes with the command's help.
+var errNoSubcommand = errors.New("needs a subcommand")
+
 // checkArgs compares the number of arguments with the command's ArgsUsage.
 func (inv *invocation) checkArgs() error {
 	c := inv.command()
@@ -214,7 +218,7 @@ func (inv *invocation) checkArgs() error {
 		return nil
 	}
 	if len(c.Subcommands) > 0 && c.Action == nil {
-		return usagef("%s needs a subcommand: %s", inv.name(), strings.Join(visibleNames(c.Subcommands), ", "))
+		return usagef("%s %w", inv.name(), errNoSubcommand)
 	}
 	least, most := argBounds(c.ArgsUsage)
 	usage := strings.TrimSpace(inv.name() + " " + c.ArgsUsage)

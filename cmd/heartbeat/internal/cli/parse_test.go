@@ -59,7 +59,7 @@ func TestUsageErrors(t *testing.T) {
 		"membrs":                              `"membrs" is not a command; did you mean "members"?`,
 		"xyzzyxyzzy":                          `"xyzzyxyzzy" is not a command: see "heartbeat --help"`,
 		"keys isntall":                        `"isntall" is not a subcommand of heartbeat keys; did you mean "install"?`,
-		"keys":                                `heartbeat keys needs a subcommand: list, rotate, install, use, remove`,
+		"keys":                                `heartbeat keys needs a subcommand`,
 		"members --fromat json":               `heartbeat members has no flag --fromat; did you mean "--format"?`,
 		"members --adress A":                  `heartbeat members has no flag --adress; did you mean "--address"?`,
 		"members -z":                          `heartbeat members has no flag -z: see "heartbeat members --help"`,

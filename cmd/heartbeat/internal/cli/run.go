@@ -5,7 +5,9 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -69,6 +71,9 @@ func onUsageError(_ *cli.Context, err error, _ bool) error {
 
 func (a *app) run(ctx context.Context, args []string) error {
 	inv, err := a.parse(a.withoutServiceDefaults(args))
+	if errors.Is(err, errNoSubcommand) {
+		return usagef("%w\n\n%s", err, strings.TrimSpace(a.commandHelp(inv.path)))
+	}
 	if err != nil {
 		return err
 	}
