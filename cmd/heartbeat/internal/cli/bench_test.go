@@ -43,7 +43,7 @@ func BenchmarkMembers(b *testing.B) {
 		b.Run(format+"/n=1000", func(b *testing.B) {
 			a := newApp(nil, io.Discard, io.Discard)
 			for b.Loop() {
-				if err := a.printMembers(view, format); err != nil {
+				if err := a.printMembers(view, format, true); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -53,7 +53,7 @@ func BenchmarkMembers(b *testing.B) {
 		a := newApp(nil, io.Discard, io.Discard)
 		a.stdout.tty, a.stdout.colour = true, true
 		for b.Loop() {
-			if err := a.printMembers(view, formatTable); err != nil {
+			if err := a.printMembers(view, formatTable, true); err != nil {
 				b.Fatal(err)
 			}
 		}

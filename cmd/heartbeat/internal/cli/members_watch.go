@@ -22,8 +22,8 @@ const (
 	watchTick = time.Second
 )
 
-func (a *app) watchMembers(ctx context.Context, api *httpapi.Client, filter httpapi.Filter, format string) error {
-	if a.stdout.tty && os.Getenv("TERM") != "dumb" && format != formatJSONL {
+func (a *app) watchMembers(ctx context.Context, api *httpapi.Client, filter httpapi.Filter, format string, headers bool) error {
+	if a.stdout.tty && os.Getenv("TERM") != "dumb" && format != formatJSONL && headers {
 		ctx, works, end := a.untilQuit(ctx)
 		defer end()
 		quit := "Ctrl-C ends"
@@ -32,7 +32,7 @@ func (a *app) watchMembers(ctx context.Context, api *httpapi.Client, filter http
 		}
 		return stopped(ctx, a.redrawMembers(ctx, api, filter, format == formatWide, quit))
 	}
-	return stopped(ctx, a.appendMembers(ctx, api, filter, format))
+	return stopped(ctx, a.appendMembers(ctx, api, filter, format, headers))
 }
 
 // redrawMembers keeps the terminal showing the current view; quit says how to end it.
@@ -126,12 +126,12 @@ func countStates(members []httpapi.Member) httpapi.Counts {
 
 // appendMembers prints the view and then a line for each member that changes.
 // A member that no longer passes the filter gets one last line.
-func (a *app) appendMembers(ctx context.Context, api *httpapi.Client, filter httpapi.Filter, format string) error {
+func (a *app) appendMembers(ctx context.Context, api *httpapi.Client, filter httpapi.Filter, format string, headers bool) error {
 	view, err := api.Members(ctx, filter)
 	if err != nil {
 		return err
 	}
-	if err := a.printMembers(view, format); err != nil {
+	if err := a.printMembers(view, format, headers); err != nil {
 		return err
 	}
 	a.noteCondition(ctx, api, view.Node, view.Condition)
