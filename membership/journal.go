@@ -83,5 +83,16 @@ func (s *slot) entry(epoch time.Time) Entry {
 	verdict, _ := s.why.(reason.Verdict)
 	return Entry{At: epoch.Add(s.at), Subject: s.subject, Kind: s.kind,
 		Incarnation: s.inc, By: s.by, Via: s.via, Note: s.why.String(), Refused: verdict.Refused,
-		NoQuorum: s.kind == EntryVerdict && len(verdict.Witnesses) == 0}
+		NoQuorum: s.kind == EntryVerdict && len(verdict.Witnesses) == 0, Evidence: reason.Evidence(s.why)}
+}
+
+// FailureEvidence returns [Entry.Evidence] of the member's latest failure, or "" if the journal no longer has that.
+// Unlike [Core.Journal], it formats and copies nothing.
+func (c *Core) FailureEvidence(name string) string {
+	for _, e := range slices.Backward(c.journal.about[name]) {
+		if s := e.Value.(*slot); changes[s.kind] == ChangeFailed {
+			return reason.Evidence(s.why)
+		}
+	}
+	return ""
 }

@@ -92,6 +92,18 @@ type Entry struct {
 	Note        string // one plain sentence for people; may be empty
 	Refused     bool   // for a verdict: the member's host refused packets, so only Verdicts.Restart applied
 	NoQuorum    bool   // for a verdict: this node was alone, or a roll stood in for the witnesses
+	// Evidence says what this node knew about a failure or a return. It is empty for other entries, and if the node
+	// could not tell.
+	//
+	//	refused       the member's host refused packets
+	//	stalled       its host accepted a connection, but the process did not reply
+	//	silent        a quorum of witnesses got no response of any kind
+	//	mass_failure  it was absent from the rounds of a roll
+	//	cut_off       it did not answer, and this node had no majority
+	//	unreliable    it refuted, but answered few pings
+	//	new_process   it came back after a restart
+	//	same_process  it came back without one
+	Evidence string
 }
 
 // changes maps journal entry kinds to the changes that subscribers receive.

@@ -26,6 +26,38 @@ func Cause(r Reason) (code string, args map[string]string) {
 	return "", nil
 }
 
+// Evidence returns what a reason shows about a member's failure or return; see membership.Entry.Evidence.
+func Evidence(r Reason) string {
+	switch r := r.(type) {
+	case Verdict:
+		return evidence(r.Refused, r.Stalled)
+	case MassVerdict:
+		if r.Stalled {
+			return "stalled"
+		}
+		return "mass_failure" // a roll does not tell a refusal from silence
+	case GivenUp:
+		if r.Refused || r.Stalled {
+			return evidence(r.Refused, r.Stalled)
+		}
+		if r.CutOff {
+			return "cut_off"
+		}
+	case Unheard:
+		return "cut_off"
+	case Unreliable:
+		return "unreliable"
+	case Plain:
+		switch r {
+		case JoinedAsNewProcess:
+			return "new_process"
+		case JoinedAsSameProcess:
+			return "same_process"
+		}
+	}
+	return ""
+}
+
 func evidence(refused, stalled bool) string {
 	switch {
 	case refused:

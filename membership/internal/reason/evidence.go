@@ -13,12 +13,12 @@ const (
 	SilentLikeMost     Plain = "it does not answer this node, and neither do most others"
 	Answered           Plain = "it answered this node's probe"
 	StillHeard         Plain = "that node still receives its packets"
-	UnreachableInMass  Plain = "it is absent from the roll of a mass failure, and does not answer the node that probes it"
+	UnreachableInMass  Plain = "it does not answer, and many other members went silent at the same time"
 	AbsentFromRoll     Plain = "it is absent from the roll of a mass failure, and did not answer the node that probed it"
 	PresentInRoll      Plain = "it is present in the roll of a mass failure"
 	Unreachable        Plain = "neither the witnesses nor this node get an answer from it"
 	Reachable          Plain = "it has answered this node or refuted the accusation"
-	HeldForQuorum      Plain = "its SWIM suspicion expired, but it stays suspect because no quorum has confirmed the failure"
+	HeldForQuorum      Plain = "its SWIM suspicion expired with too few witnesses for a quorum, so it stays suspect for now"
 	HeldForTime        Plain = "its SWIM suspicion expired, but it stays suspect until the verdict timeout expires too"
 )
 
@@ -44,9 +44,9 @@ func (r Testified) String() string {
 	s := "it did not answer this node"
 	switch {
 	case r.Answering == 1:
-		s += ", though another member did"
+		s += ", whose probe of another member succeeded"
 	case r.Answering > 1:
-		s += fmt.Sprintf(", though %d other members did", r.Answering)
+		s += fmt.Sprintf(", whose probes of %d other members succeeded", r.Answering)
 	}
 	if r.Refused {
 		s += ", and its host refused a packet"

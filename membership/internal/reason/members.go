@@ -9,15 +9,17 @@ import (
 
 // Reasons for joins, leaves and removals.
 const (
-	Started            Plain = "this node started"
-	Joined             Plain = "it joined the cluster"
-	JoinedAfterFailure Plain = "it came back after it had failed"
-	JoinedAfterLeave   Plain = "it joined again after it had left"
-	JoinedWhileSuspect Plain = "it rejoined while it was suspect"
-	Left               Plain = "it left the cluster"
-	LeftEarlier        Plain = "it left the cluster, and this node heard of it late"
-	NotReturned        Plain = "it was a member before the cluster restarted, and has not come back"
-	PrunedEarlier      Plain = "learned from another node's records: an operator pruned it"
+	Started             Plain = "this node started"
+	Joined              Plain = "it joined the cluster"
+	JoinedAfterFailure  Plain = "it came back after it had failed"
+	JoinedAsNewProcess  Plain = "it came back as a new process after it had failed"
+	JoinedAsSameProcess Plain = "it came back after it had failed, without a restart"
+	JoinedAfterLeave    Plain = "it joined again after it had left"
+	JoinedWhileSuspect  Plain = "it rejoined while it was suspect"
+	Left                Plain = "it left the cluster"
+	LeftEarlier         Plain = "it left the cluster, and this node heard of it late"
+	NotReturned         Plain = "it was a member before the cluster restarted, and has not come back"
+	PrunedEarlier       Plain = "learned from another node's records: an operator pruned it"
 )
 
 // Updated is a change of the address, of the tags, or of both.

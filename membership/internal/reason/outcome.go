@@ -9,7 +9,7 @@ import (
 // Reasons why a member is considered alive again.
 const (
 	AnswersAgain     Plain = "it responds to this node again"
-	RefutedUnaccused Plain = "it raised its incarnation while it was not suspect here"
+	RefutedUnaccused Plain = "it announced that it is alive, as a member does when any node suspects it"
 	RefutedWhileHeld Plain = "it refuted the accusation after its SWIM suspicion had expired"
 )
 
@@ -31,7 +31,7 @@ func (r Verdict) String() string {
 	if len(r.Witnesses) == 0 {
 		s = "decided by this node alone, because no other witness is left"
 	} else if !r.Refused { // a refusal needs no controls
-		s += ", while other members answered them"
+		s += ", which can reach other members"
 	}
 	if len(r.Accusers) > 0 {
 		s = fmt.Sprintf("accused by %s, %s", briefly(r.Accusers), s)
@@ -64,6 +64,8 @@ type GivenUp struct {
 	Accusers []string
 	After    time.Duration
 	Stalled  bool
+	Refused  bool
+	CutOff   bool // this node had no majority
 }
 
 func (r GivenUp) String() string {
@@ -71,8 +73,13 @@ func (r GivenUp) String() string {
 	if len(r.Accusers) > 0 {
 		s = fmt.Sprintf("accused by %s and not refuted for %v", briefly(r.Accusers), r.After.Round(time.Millisecond))
 	}
-	if r.Stalled {
+	switch {
+	case r.Refused:
+		s += "; " + ProcessGone
+	case r.Stalled:
 		s += "; " + ProcessStalled
+	case r.CutOff:
+		s += "; this node has no majority, so the member may be running beyond a network split"
 	}
 	return s
 }
