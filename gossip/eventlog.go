@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"heartbeat/gossip/internal/base/cause"
 	"heartbeat/membership"
 )
 
@@ -40,8 +41,10 @@ func (n *Node) logChanges() {
 func (n *Node) logChange(c membership.Change) {
 	var ev *zerolog.Event
 	switch c.Kind {
-	case membership.ChangeFailed, membership.ChangeConflict, membership.ChangeCondition, membership.ChangeMerged:
+	case membership.ChangeFailed, membership.ChangeConflict, membership.ChangeMerged:
 		ev = n.cfg.Logger.Warn()
+	case membership.ChangeCondition:
+		ev = n.cfg.Logger.WithLevel(conditionLevel(c.Condition))
 	case membership.ChangeSuspected, membership.ChangeRefuted, membership.ChangeUpdated:
 		ev = n.cfg.Logger.Debug()
 	default:
@@ -52,7 +55,7 @@ func (n *Node) logChange(c membership.Change) {
 	}
 	ev = ev.Str("event", c.Kind.String())
 	if c.Kind == membership.ChangeCondition {
-		ev.Stringer("condition", c.Condition).Msg(c.Reason)
+		ev.Stringer("condition", c.Condition).Msg(conditionText(c))
 		return
 	}
 	if len(c.By) > 0 {
@@ -61,9 +64,41 @@ func (n *Node) logChange(c membership.Change) {
 	ev.Str("member", c.Member.Name).Stringer("addr", c.Member.Addr).Msg(changeText(c))
 }
 
+func conditionLevel(now membership.Condition) zerolog.Level {
+	if now == membership.Connected {
+		return zerolog.InfoLevel
+	}
+	return zerolog.WarnLevel
+}
+
+func conditionText(c membership.Change) string {
+	switch c.Condition {
+	case membership.Connected:
+		return "this node is connected again: " + c.Reason
+	case membership.Minority:
+		return "this node is in a minority: " + c.Reason
+	case membership.Isolated:
+		return "this node is isolated: " + c.Reason
+	}
+	return c.Reason
+}
+
 // changeText names the member, because many log viewers show only the message.
 func changeText(c membership.Change) string {
 	kind := c.Kind.String()
+	evidence := cause.Evidence(c.CauseArgs["evidence"])
+	if evidence.Conclusion() != "" || c.Cause == "quorum" {
+		return c.Member.Name + " failed: " + evidence.Sentence()
+	}
+	if c.Cause == "mass_failure" {
+		return c.Member.Name + " failed: " + cause.MassFailure.Sentence()
+	}
+	if c.Kind == membership.ChangeJoined && c.Before == membership.Failed {
+		if rest, ok := strings.CutPrefix(c.Reason, "it came back "); ok {
+			return c.Member.Name + " came back " + rest
+		}
+		return c.Member.Name + " is alive again: " + c.Reason
+	}
 	if rest, ok := strings.CutPrefix(c.Reason, "it "+kind+" "); ok {
 		return c.Member.Name + " " + kind + " " + rest
 	}

@@ -69,7 +69,7 @@ func TestWhoComesBackWithoutASeedIsFound(t *testing.T) {
 				}
 				entries := nodes[0].Journal("n2")
 				i := slices.IndexFunc(entries, func(e membership.Entry) bool { return e.Kind == membership.EntryHealed })
-				if i < 0 || !strings.Contains(entries[i].Note, "reached n2 after") || !strings.Contains(entries[i].Note, "1 of 1 are back") {
+				if i < 0 || entries[i].Note != "reached n2 again" {
 					return fmt.Errorf("the journal is %v", entries)
 				}
 				return nil

@@ -81,7 +81,7 @@ func TestScreenShowsTheAftermathOfACut(t *testing.T) {
 	history = append(history, change(41, 4, 8, membership.ChangeFailed))
 	suspect(42, 0, 10, 12, 14, 16)
 	wantScreen(t, e, []oracle.RunResult{judged(t, e, 1, history...)},
-		`^5 of the rest +·+▒+$`, ` the rest +n5, n6 .*\n +at most 1 node failed .*; 1 verdict after the repair$`,
+		`^5 of the rest +·+▒+$`, ` the rest +n5, n6 .*\n +at most 1 node failed; 1 verdict after the repair$`,
 		` bystanders +n1 .* not failed\n +at most 4 nodes unreachable; wrongly taken for unreachable 4 times$`)
 }
 

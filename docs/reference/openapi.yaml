@@ -4624,6 +4624,23 @@ components:
       - message
       - command
       type: object
+    Step:
+      properties:
+        at:
+          description: When this node learned of it.
+          format: date-time
+          type: string
+        kind:
+          description: The kind of the journal entry that dates the step.
+          type: string
+        text:
+          description: What happened, for people.
+          type: string
+      required:
+      - at
+      - kind
+      - text
+      type: object
     Tags:
       properties:
         tags:
@@ -4878,8 +4895,14 @@ components:
           allOf:
           - $ref: '#/components/schemas/Rules'
           description: How an accusation would be judged now. Absent if `member` is.
+        steps:
+          description: The member's latest episode, oldest first. Absent if there is none, and in releases up to
+            0.10.0.
+          items:
+            $ref: '#/components/schemas/Step'
+          type: array
         story:
-          description: A human-readable explanation, one statement per line.
+          description: A human-readable explanation, one statement per line. The first gives the state and its cause.
           items:
             type: string
           type: array

@@ -82,7 +82,7 @@ func toInfo(i gossip.Info, now time.Time) Info {
 func toEntry(e membership.Entry) JournalEntry {
 	return JournalEntry{
 		At: e.At.UTC(), Member: e.Subject, Kind: e.Kind.String(), Incarnation: e.Incarnation,
-		By: e.By, Via: e.Via.String(), Note: e.Note, refused: e.Refused, noQuorum: e.NoQuorum,
+		By: e.By, Via: e.Via.String(), Note: e.Note,
 	}
 }
 

@@ -34,6 +34,15 @@ func toIncidents(incidents []incident.Incident) (headline string, out []Incident
 	return incident.Headline(incidents), out
 }
 
+// dateLinkIncidents takes from the recorded incidents the start that a fresh inquiry cannot know.
+func dateLinkIncidents(incidents []incident.Incident, recorded []incident.Brief) {
+	for k, i := range incidents {
+		if same := slices.IndexFunc(recorded, i.Brief().Same); same >= 0 && i.Since.IsZero() {
+			incidents[k].Since = recorded[same].Since
+		}
+	}
+}
+
 var descIncident = describe("incident_members", "Size of the group that each current incident affects.",
 	"kind", "group", "peers")
 

@@ -177,6 +177,7 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 				return err
 			}
 		}
+		dateLinkIncidents(incidents, monitor.Present())
 		out.Headline, out.Incidents = toIncidents(incidents)
 		findings = survey.Explained(incidents)
 	}

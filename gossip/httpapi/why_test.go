@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"heartbeat/gossip"
-	"heartbeat/gossip/usertext/words"
 	"heartbeat/membership"
 )
 
@@ -58,7 +57,12 @@ func TestWhyOfARealCrash(t *testing.T) {
 	if why.Detector != gossip.DetectorVerdicts || why.Case == nil || why.Case.Outcome != "verdict" || why.Case.Ended == nil || why.Case.Incarnation != why.Member.Incarnation {
 		t.Fatalf("%+v, case %+v", why, why.Case)
 	}
-	testified := inTime(why.Case.Testimonies)
+	var testified []string
+	for _, said := range why.Case.Testimonies {
+		if !said.Late {
+			testified = append(testified, said.By)
+		}
+	}
 	if why.Rules.Quorum != 3 || len(testified) < 3 || len(why.Rules.Witnesses) != 4 || slices.Contains(why.Rules.Witnesses, "n5") {
 		t.Errorf("rules %+v, testimonies %v", why.Rules, testified)
 	}
@@ -67,8 +71,9 @@ func TestWhyOfARealCrash(t *testing.T) {
 			t.Errorf("%s testified, the witnesses are %v", by, why.Rules.Witnesses)
 		}
 	}
-	if story := strings.Join(why.Story, "\n"); !strings.Contains(story, "n5 has been failed since") || !strings.Contains(story, "by the witnesses "+words.List(testified)) {
-		t.Error(story)
+	last := why.Steps[len(why.Steps)-1]
+	if !strings.HasPrefix(why.Story[0], "n5 failed ") || !strings.HasPrefix(last.Text, "n1 declares n5 failed") {
+		t.Errorf("%q, %+v", why.Story, why.Steps)
 	}
 	metrics, err := c.Metrics(t.Context())
 	if err != nil {

@@ -16,8 +16,10 @@ type Why struct {
 	Detector string `json:"detector"`
 	// JournalSince is when the journal about the member begins.
 	JournalSince time.Time `json:"journal_since"`
-	// Story is the explanation as text, with one or two sentences per element.
+	// Story is the explanation as text, with one or two sentences per element. The first gives the state and its cause.
 	Story []string `json:"story"`
+	// Steps tell the member's latest episode, oldest first. Releases up to 0.10.0 have none.
+	Steps []Step `json:"steps,omitempty"`
 	// Case is the latest accusation and what came of it; absent when the
 	// journal has none.
 	Case *Case `json:"case,omitempty"`
@@ -26,6 +28,14 @@ type Why struct {
 	Rules *Rules `json:"rules,omitempty"`
 	// Evidence are the entries of the journal about it, oldest first.
 	Evidence []JournalEntry `json:"evidence"`
+}
+
+// Step is a turn of events in a member's story.
+type Step struct {
+	At time.Time `json:"at"`
+	// Kind is that of the journal entry which dates the step.
+	Kind string `json:"kind"`
+	Text string `json:"text"`
 }
 
 // Case is one accusation of a member and what came of it.

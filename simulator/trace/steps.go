@@ -70,8 +70,8 @@ func (n *narrator) accusation() {
 	n.say(e.at, "accusation", text, n.known(n.dissemination(n.s)))
 }
 
-// origin says where a verdict began whose observer has recorded no suspicion. It may have copied another node's verdict,
-// or have missed a refutation during the warm-up, which the trace does not cover.
+// origin says where a verdict began whose observer has recorded no suspicion. It may have copied another node's
+// verdict, or have missed a refutation during the warm-up, which the trace does not cover.
 func (n *narrator) origin(verdict event) {
 	for _, earlier := range slices.Backward(n.suspicions()) {
 		first := earlier.events[0]

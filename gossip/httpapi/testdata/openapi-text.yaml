@@ -366,10 +366,15 @@ fields:
     name: The member being explained.
     member: Absent if only the journal knows the member.
     journal_since: Start of the journal about this member. Earlier events are not included.
-    story: A human-readable explanation, one statement per line.
+    story: A human-readable explanation, one statement per line. The first gives the state and its cause.
+    steps: The member's latest episode, oldest first. Absent if there is none, and in releases up to 0.10.0.
     case: The latest accusation and its outcome, if any.
     rules: How an accusation would be judged now. Absent if `member` is.
     evidence: Journal entries about the member, oldest first.
+  Step:
+    at: When this node learned of it.
+    kind: The kind of the journal entry that dates the step.
+    text: What happened, for people.
   Case:
     incarnation: The accused incarnation.
     began: Time of the first accusation or testimony.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -42,7 +43,7 @@ const engineLines = 50
 
 // logBridge turns memberlist's lines, such as
 //
-//	[WARN] memberlist: Refuting a suspect message (from: n3)
+//	[WARN] memberlist: Got ping for unexpected node n3
 //	[ERR] memberlist: Decrypt packet failed: no installed keys could decrypt the message from=10.0.0.7:7946
 //
 // into structured ones.
@@ -65,6 +66,9 @@ func (b *logBridge) Write(line []byte) (int, error) {
 	level, rest := engineLevel(line)
 	if misleading(rest) {
 		level = zerolog.DebugLevel
+	}
+	if refutes(rest) { // every healed split has that
+		level, rest = zerolog.InfoLevel, "this node was suspected, and announces that it is alive"
 	}
 	if level < b.to.GetLevel() || strings.HasSuffix(rest, b.expected) {
 		return len(line), nil
@@ -89,11 +93,24 @@ func (b *logBridge) Write(line []byte) (int, error) {
 
 // misleading reports whether a line would alarm an operator for no reason. memberlist's failures are not this node's
 // verdicts, the tap answers its TCP pings during congestion, and its goroutines still use the sockets that a clean stop
-// has closed.
+// has closed. Whether a member that does not answer has failed is for the detector to say.
 func misleading(line string) bool {
 	failure := strings.HasPrefix(line, "Suspect ") || strings.HasPrefix(line, "Marking ")
 	intended := strings.Contains(line, net.ErrClosed.Error()) || strings.Contains(line, errPredatesRound.Error())
-	return failure || intended || strings.HasPrefix(line, "Was able to connect ")
+	return failure || intended || unanswered(line) || strings.HasPrefix(line, "Was able to connect ")
+}
+
+// unanswered reports whether a line says that a routine probe or state exchange by TCP found nobody.
+func unanswered(line string) bool {
+	routine := strings.HasPrefix(line, "Failed fallback TCP ping") || strings.HasPrefix(line, "Push/Pull with ")
+	silences := []string{"i/o timeout", "connection refused", "no route to host"}
+	return routine && slices.ContainsFunc(silences, func(silence string) bool { return strings.Contains(line, silence) })
+}
+
+// refutes recognizes the line with which memberlist answers an accusation of this node. The accuser in that line is of
+// no use: after a state exchange, it is this node itself.
+func refutes(line string) bool {
+	return strings.HasPrefix(line, "Refuting a suspect message") || strings.HasPrefix(line, "Refuting a dead message")
 }
 
 func (b *logBridge) admit() (suppressed int, pass bool) {

@@ -14,7 +14,11 @@ import (
 func TestLogBridge(t *testing.T) {
 	expected := errors.New("as it should be")
 	for _, tc := range []struct{ line, want string }{
-		{"[WARN] memberlist: Refuting a suspect message (from: n3)", `{"level":"warn","part":"engine","message":"Refuting a suspect message (from: n3)"}`},
+		{"[WARN] memberlist: Refuting a suspect message (from: n3)", `{"level":"info","part":"engine","message":"this node was suspected, and announces that it is alive"}`},
+		{"[WARN] memberlist: handler queue full", `{"level":"warn","part":"engine","message":"handler queue full"}`},
+		{"[ERR] memberlist: Failed fallback TCP ping: timeout 1s: read tcp 10.0.0.7:7946: i/o timeout", ""},
+		{"[ERR] memberlist: Push/Pull with n3 failed: dial tcp 10.0.0.7:7946: connect: connection refused", ""},
+		{"[ERR] memberlist: Push/Pull with n3 failed: bad key", `{"level":"error","part":"engine","message":"Push/Pull with n3 failed: bad key"}`},
 		{"[ERR] memberlist: Decrypt packet failed: bad key from=10.0.0.7:7946", `{"level":"error","part":"engine","from":"10.0.0.7:7946","message":"Decrypt packet failed: bad key"}`},
 		{"[ERROR] memberlist: x", `{"level":"error","part":"engine","message":"x"}`},
 		{"[INFO] memberlist: Suspect n2 has failed, no acks received", ""},

@@ -35,7 +35,11 @@ func (a *app) journalCmd() *cli.Command {
 func journalTable(term *terminal, journal *httpapi.Journal) *table {
 	t := newTable(term, "TIME", "MEMBER", "KIND", "INCARNATION", "BY", "VIA", "NOTE")
 	for _, e := range journal.Entries {
-		t.add(plain(stamp(e.At)), plain(clean(e.Member)), styled(styleKinds, clean(e.Kind)), plain(fmt.Sprint(e.Incarnation)),
+		incarnation := "-" // memberlist does not tell it at a join
+		if e.Incarnation != 0 {
+			incarnation = fmt.Sprint(e.Incarnation)
+		}
+		t.add(plain(stamp(e.At)), plain(clean(e.Member)), styled(styleKinds, clean(e.Kind)), plain(incarnation),
 			plain(orDash(clean(e.By))), plain(clean(e.Via)), plain(clean(e.Note)))
 	}
 	return t

@@ -15,8 +15,8 @@ func (a *app) whyCmd() *cli.Command {
 		Name: "why", Category: categoryAsk,
 		Usage:     "explain why a member is alive, suspect, failed or left",
 		ArgsUsage: "NAME",
-		Description: "Explains the state from the queried node's journal, then lists the evidence from the first\n" +
-			"accusation on. `heartbeat help words` defines the terms.\n" +
+		Description: "Gives the state and its cause, then the steps of the latest episode, as the queried node saw\n" +
+			"them. `heartbeat journal NAME` lists all records, and `heartbeat help words` defines the terms.\n" +
 			"--cluster compares several agents. Name them with --address A --address B, or with\n" +
 			"HEARTBEAT_ADDRESS=A,B; all get the same token and certificates. The exit code is then 0 if\n" +
 			"all responding agents agree on the member's state and incarnation, and 1 otherwise.",
@@ -37,35 +37,31 @@ func (a *app) whyCmd() *cli.Command {
 				if format := c.String("format"); format != formatTable {
 					return a.document(format, why)
 				}
-				return a.print(a.stdout.wrap(storyText(why)) + evidenceText(a.stdout, why))
+				return a.print(whyText(a.stdout, why))
 			})(c)
 		},
 	}
 }
 
-func storyText(why *httpapi.Why) string {
+// whyText puts the answer first, and then the steps that led to it.
+func whyText(term *terminal, why *httpapi.Why) string {
 	var b strings.Builder
 	for _, line := range why.Story {
-		b.WriteString(clean(line) + "\n")
+		b.WriteString(term.wrap(clean(line) + "\n"))
 	}
-	return b.String()
-}
-
-// evidenceText is the journal from the latest case on, with times counted from
-// its beginning; empty when there is none.
-func evidenceText(term *terminal, why *httpapi.Why) string {
-	if why.Case == nil {
-		return ""
-	}
-	t := newTable(term, "TIME", "AFTER", "KIND", "INCARNATION", "BY", "NOTE")
-	for _, e := range why.Evidence {
-		if e.At.Before(why.Case.Began) {
-			continue
+	if len(why.Steps) > 0 {
+		began, layout := why.Steps[0].At, "15:04:05.000"
+		if began.UTC().Format(time.DateOnly) != why.At.UTC().Format(time.DateOnly) {
+			layout = time.DateOnly + " " + layout
 		}
-		t.add(plain(stamp(e.At)), plain(after(e.At.Sub(why.Case.Began))), styled(styleKinds, clean(e.Kind)), plain(fmt.Sprint(e.Incarnation)),
-			plain(orDash(clean(e.By))), plain(orDash(clean(e.Note))))
+		t := newTable(term, "", "", "").withoutHeader()
+		for _, step := range why.Steps {
+			t.add(plain(step.At.UTC().Format(layout)), plain(after(step.At.Sub(began))), plain(clean(step.Text)))
+		}
+		b.WriteString("\n" + t.String())
 	}
-	return "\n" + t.String()
+	footer := fmt.Sprintf("This is %s's view, by its clock (UTC). All records: heartbeat journal %s", why.Node, quoted(why.Name))
+	return b.String() + "\n" + term.wrap(clean(footer)+"\n")
 }
 
 // after is "+1.234s".

@@ -22,7 +22,11 @@ func sampleWhy() httpapi.Why {
 	return httpapi.Why{
 		Node: "n1", Condition: "connected", At: second(60), Name: "n7", Detector: "verdicts", JournalSince: second(-60),
 		Member: &httpapi.Member{Name: "n7", Addr: "10.0.0.7:7946", Tags: map[string]string{}, State: "failed", Incarnation: 3, Since: ended, FirstSeen: second(-60)},
-		Story:  []string{"n7 has been failed since then, says n1.", "A name may hold \x1b[2J."},
+		Story:  []string{"n7 failed 8s ago: it stopped answering", "A name may hold \x1b[2J."},
+		Steps: []httpapi.Step{
+			{At: at, Kind: "accused", Text: "n3 suspects n7, which did not answer a probe"},
+			{At: ended, Kind: "verdict", Text: "n1 declares n7 failed\x1b[2J"},
+		},
 		Case: &httpapi.Case{Incarnation: 3, Began: at, Ended: &ended, TookMS: &took, Outcome: "verdict",
 			Accusers:    []httpapi.Statement{statement("n3", 0, false), statement("n8", 4, true)},
 			Testimonies: []httpapi.Statement{statement("n9", 0.6, false), statement("n4", 0.9, false)},
@@ -50,7 +54,7 @@ func whyAgent(change func(*httpapi.Why)) fakeAgent {
 }
 
 func TestWhyRendering(t *testing.T) {
-	quiet := func(w *httpapi.Why) { w.Case, w.Evidence = nil, []httpapi.JournalEntry{} }
+	quiet := func(w *httpapi.Why) { w.Case, w.Steps, w.Evidence = nil, nil, []httpapi.JournalEntry{} }
 	for name, tc := range map[string]struct {
 		line   string
 		change func(*httpapi.Why)

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/gossip/internal/base/cause"
 	"heartbeat/gossip/usertext/words"
 )
 
@@ -38,6 +39,8 @@ type Member struct {
 	Doubted bool
 	// Heard says that its packets arrive at some member, whose own packets it does not answer.
 	Heard bool
+	// Evidence is that of its verdict, if it has one.
+	Evidence cause.Evidence
 }
 
 // The kinds of incidents. Those of links are also the names of link states.
@@ -68,6 +71,8 @@ type Incident struct {
 
 	Scattered bool // the members in Lost failed at different times
 	Newcomers int  // how many of those joined after the first had failed
+
+	Evidence cause.Evidence // that all members in Lost have in common, if any
 
 	Measured int           // links between From and To
 	Loss     float64       // of their round trips, on average

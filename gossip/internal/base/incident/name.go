@@ -142,6 +142,25 @@ func Label(names []string) string {
 	return strings.Join(names, ",")
 }
 
+// Ends names the links between two groups by their labels, as in "between n1, n2 and zone=b".
+func Ends(from, to string) string {
+	if from == Others {
+		from, to = to, from
+	}
+	if to == Others {
+		to = "the others"
+	}
+	return strings.ReplaceAll("between "+from+" and "+to, ",", ", ")
+}
+
+// Names lists the members of a small group, and counts those of a large one.
+func Names(g Group) string {
+	if g.Size <= listed && len(g.Names) == g.Size {
+		return words.List(g.Names)
+	}
+	return fmt.Sprintf("%d members (%s)", g.Size, list(g.Names))
+}
+
 // list has no "and", which stands between two groups.
 func list(names []string) string {
 	if len(names) > listed {

@@ -177,7 +177,7 @@ func TestWhoIsReachedBringsTheOthersBack(t *testing.T) {
 		if s := h.Stats(); s.Reached != 3 || s.Heals != 1 {
 			t.Errorf("%+v", s)
 		}
-		if len(w.notes) != 1 || !strings.Contains(w.notes[0].Note, "2 other failed members tried at once; 3 of 3 are back") {
+		if len(w.notes) != 1 || !strings.Contains(w.notes[0].Note, " again; 3 of 3 absent members are back") {
 			t.Errorf("%+v", w.notes)
 		}
 		if len(w.accused) != 3 {
@@ -258,7 +258,7 @@ func TestHealingCountsMembersThatHadLeft(t *testing.T) {
 			w.there[addrOf(i)], w.names[addrOf(i)] = peers.Agent, fmt.Sprint("n", i)
 		}
 		w.run(New(informedWorld{w}, testConfig), 30*time.Second)
-		if len(w.notes) != 1 || !strings.HasSuffix(w.notes[0].Note, "2 of 3 are back") {
+		if len(w.notes) != 1 || !strings.HasSuffix(w.notes[0].Note, "2 of 3 absent members are back") {
 			t.Errorf("got %+v, want one note that counts n3 as still missing", w.notes)
 		}
 	})
@@ -324,8 +324,8 @@ func TestOnlyAddressesThatMembersMayHaveAreTried(t *testing.T) {
 func TestTheJournalNamesWhoWasFound(t *testing.T) {
 	w := newWorld(t, addrOf(2))
 	w.join("m1", addrOf(2))
-	New(w, testConfig).tellHealed(Target{Name: "n2", Addr: addrOf(2)}, nil, 0, 0, 1)
-	if len(w.notes) != 1 || !strings.HasPrefix(w.notes[0].Note, "reached m1 at the address of n2;") {
+	New(w, testConfig).tellHealed(Target{Name: "n2", Addr: addrOf(2)}, nil, 0, 1)
+	if len(w.notes) != 1 || !strings.HasPrefix(w.notes[0].Note, "reached m1 at the address of n2") {
 		t.Errorf("noted is %+v", w.notes)
 	}
 }

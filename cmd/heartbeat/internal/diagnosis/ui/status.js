@@ -85,6 +85,12 @@ function problems() {
   if (info && simulated === false && !can('status')) {
     items.push({severity: 'unknown', code: 'old_agent', message: 'this agent is too old to report problems, so the page shows only members'});
   }
+  const suggested = new Set();
+  items.forEach((p, i) => { // a command appears once
+    const next = p.command + ' ' + (p.run_on || '');
+    if (suggested.has(next) && p.message !== 'Next:') items[i] = {...p, command: '', run_on: ''};
+    suggested.add(next);
+  });
   const drawn = JSON.stringify(items.map(p => [p.severity, p.message, p.command, p.run_on]));
   if (box.drawn === drawn) return; // redrawing would end a selection
   box.drawn = drawn; box.hidden = !items.length;

@@ -168,15 +168,16 @@ func manualSteps(t *testing.T, page string) []manualStep {
 }
 
 // outputPattern matches whole output. "..." stands for any text. Spacing, ages, times, fencing tokens and measured
-// values may differ; names, addresses, states and counts may not.
+// values may differ; so may the node that suspects another. Other names, addresses, states and counts may not.
 func outputPattern(shown string) *regexp.Regexp {
-	variable := regexp.MustCompile(`^([\d-]+T[\d:.]+Z,?|\d{10,}|[+\[]?\d+\.\d+[s,]?)$`)
-	shown = regexp.MustCompile(`\d+s ago`).ReplaceAllString(shown, "AGE")
+	variable := regexp.MustCompile(`^([\d-]+T[\d:.]+Z,?|\d\d:\d\d:[\d.]+|\d{10,}|[+\[]?\d+\.\d+[s,]?)$`)
+	shown = regexp.MustCompile(`\d+s ago`).ReplaceAllString(shown, "AGE ")
+	shown = regexp.MustCompile(`n\d+ suspects`).ReplaceAllString(shown, "n... suspects")
 	var words []string
 	for _, word := range strings.Fields(shown) {
 		switch {
 		case word == "AGE":
-			word = `(now|\w+ ago)`
+			word = `(now|[\w.]+ ago)`
 		case variable.MatchString(word):
 			word = `\S*\d\S*`
 		default:

@@ -47,7 +47,7 @@ func TestPageShowsASimulation(t *testing.T) {
 	}
 	b.Run("pick('n3')")
 	eventually(t, func() error {
-		if text := browsertest.Eval[string](b.Page, "document.querySelector('aside').innerText"); !strings.Contains(text, "n3 has been failed since 00:0") {
+		if text := browsertest.Eval[string](b.Page, "document.querySelector('aside').innerText"); !strings.Contains(text, "declares n3 failed") || !strings.Contains(text, "\n00:0") {
 			return fmt.Errorf("the story of n3 is %q", text)
 		}
 		return nil

@@ -15,8 +15,15 @@ member:
 detector: verdicts
 journal_since: "2026-03-04T11:59:00Z"
 story:
-- n7 has been failed since then, says n1.
+- "n7 failed 8s ago: it stopped answering"
 - "A name may hold \e[2J."
+steps:
+- at: "2026-03-04T12:00:00Z"
+  kind: accused
+  text: n3 suspects n7, which did not answer a probe
+- at: "2026-03-04T12:00:03.22Z"
+  kind: verdict
+  text: "n1 declares n7 failed\e[2J"
 case:
   incarnation: 3
   began: "2026-03-04T12:00:00Z"
