@@ -92,7 +92,9 @@ function problems() {
     suggested.add(next);
   });
   const drawn = JSON.stringify(items.map(p => [p.severity, p.message, p.command, p.run_on]));
-  if (box.drawn === drawn) return; // redrawing would end a selection
+  const ageless = text => text?.replace(/[\d.]+[smhd]\b/g, ''), selection = getSelection();
+  const selected = !selection.isCollapsed && box.contains(selection.anchorNode);
+  if (box.drawn === drawn || selected && ageless(box.drawn) === ageless(drawn)) return; // redrawing would end a selection
   box.drawn = drawn; box.hidden = !items.length;
   box.replaceChildren(...items.map(p => {
     const li = el('li', p.severity === 'advice' ? 'soft' : ''), text = el('div'), label = el('span', 'severity');
