@@ -107,6 +107,22 @@ func TestProbeIsGentleWhileTheClusterMayRelapse(t *testing.T) {
 	}
 }
 
+func TestSlowMemberKeepsTheUsualProbeInARecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const late = 1200 * time.Millisecond
+		n := (&network{direct: late, relayed: lost}).start(t, 4)
+		n.prober.cfg.PeerTable.Answered("n2", 2*probeTimeout)
+		n.prober.cfg.Health.NoteSuspects(false, time.Now())
+		n.congest()
+		time.Sleep(15 * time.Second)
+		n.prober.Probe(t.Context(), member(2))
+		time.Sleep(late)
+		if rtt, _ := n.prober.cfg.PeerTable.RTT("n2"); rtt != late {
+			t.Errorf("the probe missed the late answer: the member's round trip is %v", rtt)
+		}
+	})
+}
+
 // Without UDP, the probe of a round outlasts the kernel's repetition of a lost segment.
 func TestRoundWaitsLongerWithoutUDP(t *testing.T) {
 	for _, blocked := range []bool{false, true} {
