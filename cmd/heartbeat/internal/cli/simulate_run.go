@@ -83,6 +83,7 @@ func (a *app) simulateRun(c *cli.Context) error {
 	}
 	s.opts.Engine = on
 	s.note(applied)
+	s.note(distanceNote(e.Scenario))
 	s.note(realTime(seeds.Len(), e.Scenario.End(), on))
 	if s.out != "" && (c.Bool("trace") || seeds.Len() <= fewRuns) {
 		s.opts.TraceDir = s.out
