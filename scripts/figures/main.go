@@ -25,6 +25,7 @@ var parts = []part{
 	{"capacity", capacity},
 	{"topologies", topologies},
 	{"load", idleLoad},
+	{"steady", lastingConditions},
 	{"third", lostThird},
 	{"spread", spread},
 }

@@ -44,12 +44,16 @@ func (p programs) scenario(name, seeds string, settings ...string) (*result.Resu
 }
 
 // simulate runs a scenario as "heartbeat simulate run" does, but spends no runs on advice if an expectation fails.
-// It refuses a result that is incomplete or would not repeat.
 func (p programs) simulate(name, seeds string, settings ...string) (*result.Result, error) {
 	e, err := simulator.Load(name, append(settings, "seeds="+seeds))
 	if err != nil {
 		return nil, err
 	}
+	return p.runExactly(e, name, settings)
+}
+
+// runExactly refuses a result that is incomplete or would not repeat. Its errors have the name and the settings.
+func (p programs) runExactly(e *simulator.Experiment, name string, settings []string) (*result.Result, error) {
 	r, err := simulator.Run(context.Background(), e, simulator.Options{Replayer: p.simulator()})
 	if err != nil {
 		return nil, err
