@@ -17,11 +17,11 @@
 //     (probeNode) and its successor in a ring: swim/probe/routine.go.
 //   - Indirect probe, through "relays": without an ack, it asks three members to ping the target for it
 //     (handleIndirectPing): swim/probe/indirect.go.
-//   - Suspicion, begun by an "accusation": if they get no ack either, the target is suspect (suspectNode): evidence.go.
+//   - Suspicion, begun by an "accusation": if they get no ack either, the target is suspect (suspectNode): suspicion.go.
 //   - Dissemination, or "gossip": each node repeats the accusation to a few others (gossip). Evidence also travels
-//     directly: spread.go.
+//     directly: dissemination.go.
 //   - Refutation: a suspect that runs raises its incarnation number, which ends the suspicion (refute): refutation.go.
-//   - Confirmation, or "verdict": a suspect that does not is declared failed (deadNode): decide.go.
+//   - Confirmation, or "verdict": a suspect that does not is declared failed (deadNode): verdict.go.
 //
 // # Other terms
 //
@@ -56,12 +56,12 @@
 //
 // # From an input to a verdict
 //
-// An input only records a fact: other nodes' reports in evidence.go, and this node's probes in ownprobe.go. Core.settle
-// then handles one member at a time. For a suspect, standing.go selects the witnesses and counts their testimonies,
-// timeout.go turns the evidence into a deadline, spread.go passes it on, and decide.go says unreachable or failed.
+// An input only records a fact: other nodes' reports in suspicion.go, and this node's probes in probe.go. Core.settle
+// then handles one member at a time. For a suspect, quorum.go selects the witnesses and counts their testimonies,
+// verdict_timeout.go turns the evidence into a deadline, dissemination.go passes it on, and verdict.go says unreachable or failed.
 // member.go defines a member's phases. The rules produce structured reasons, which internal/reason turns into text.
-// heldback.go has rule 9, and isolation.go rule 10. During a mass failure (mass.go), round.go, roundprobe.go and
-// absence.go take the place of the witnesses, and retagged.go keeps old tags from returning.
+// memberlist_heldback.go has rule 9, and majority_isolation.go rule 10. During a mass failure (mass.go), mass_round.go, mass_probe.go and
+// mass_absence.go take the place of the witnesses, and mass_retagged.go keeps old tags from returning.
 //
 // # Who decides what
 //

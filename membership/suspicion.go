@@ -9,7 +9,7 @@ import (
 )
 
 // SWIM's suspicion gives a member that has missed a probe time to refute. It begins here with an accusation, which is
-// memberlist's suspect message, and collects testimonies and signs of life (rules 1, 3 and 6). decide.go acts on them.
+// memberlist's suspect message, and collects testimonies and signs of life (rules 1, 3 and 6). verdict.go acts on them.
 
 // suspicion is the evidence against one member at one incarnation.
 type suspicion struct {
@@ -24,8 +24,8 @@ type suspicion struct {
 	hearers  []string      // at most maxHearers members that still receive its packets, in order of arrival
 	accepted acceptance
 
-	shared  sharing   // written only in spread.go
-	own     ownProbes // written only in ownprobe.go
+	shared  sharing   // written only in dissemination.go
+	own     ownProbes // written only in probe.go
 	grouped bool      // it was open during a mass failure
 	absent  bool      // a round has it as silent or stalled
 	present bool      // a round has ended it, so that it needs no refutation

@@ -18,7 +18,7 @@ const (
 	asCheck                  // briefly, before it marks the suspect unreachable (rule 4)
 	asFinal                  // before it declares the suspect failed (rules 8 and 9)
 
-	// In a round (rule 14, roundprobe.go):
+	// In a round (rule 14, mass_probe.go):
 	forMark
 	beforeVerdicts
 	beforeReturns

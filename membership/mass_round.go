@@ -9,7 +9,7 @@ import (
 )
 
 // A mass failure is decided in rounds, in which all nodes gossip one roll with a mark for each member (rule 14). This
-// file begins, gossips and ends the rounds. roundprobe.go produces the marks, and absence.go acts on them.
+// file begins, gossips and ends the rounds. mass_probe.go produces the marks, and mass_absence.go acts on them.
 //
 // Rounds need no common clock: a node that joins one tells a few others at once, so all begin it within some round
 // trips.
