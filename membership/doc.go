@@ -17,7 +17,8 @@
 //     (probeNode) and its successor in a ring: swim/probe/routine.go.
 //   - Indirect probe, through "relays": without an ack, it asks three members to ping the target for it
 //     (handleIndirectPing): swim/probe/indirect.go.
-//   - Suspicion, begun by an "accusation": if they get no ack either, the target is suspect (suspectNode): suspicion.go.
+//   - Suspicion, begun by an "accusation": if they get no ack either, the target is suspect (suspectNode):
+//     suspicion.go.
 //   - Dissemination, or "gossip": each node repeats the accusation to a few others (gossip). Evidence also travels
 //     directly: dissemination.go.
 //   - Refutation: a suspect that runs raises its incarnation number, which ends the suspicion (refute): refutation.go.
@@ -31,37 +32,50 @@
 //   - The owner is the program that feeds the core and executes its effects: swim.Detector.
 //   - A member is held while it is alive or suspect, and gone once it has failed or left.
 //   - A member on probation runs, but is shown as failed until it has gone unaccused for a while.
+//   - A trial is a scenario of "make compare" (scripts/compare/trials.go). Comments name the trial, or the file in
+//     scripts/scenarios, that a value is there for. Not every value has been varied on its own.
 //   - In identifiers, "engine" means memberlist, and "patience" a timeout.
 //
 // # Rules
 //
 // Code and tests cite these numbers. docs/start/how-it-works.md has the full text.
 //
-//  1. Suspicion and refutation.
-//  2. Any path counts.
-//  3. Witnesses and their controls.
-//  4. A quorum makes a suspect unreachable.
-//  5. Refutations travel directly too.
-//  6. The evidence selects the timeout.
-//  7. One refusal does not prove a crash.
-//  8. The verdict.
-//  9. Verdicts without a quorum.
-//  10. Minority and isolation.
-//  11. Probation after heavy loss.
-//  12. Probation after repeated failures.
-//  13. One budget.
-//  14. Mass failures.
-//  15. Local health.
-//  16. Outdated news.
+//  1. A node accuses a member that misses its probe, and a running member refutes that: suspicion.go, refutation.go.
+//  2. An answer on any path counts, whether direct, through a relay or by TCP: swim/probe/probe.go, probe_relays.go.
+//  3. Witnesses probe a suspect, and testify if it is silent while their controls answer: witnesses.go, probe.go.
+//  4. A quorum of testimonies and the node's own unanswered probe make a suspect unreachable: quorum.go.
+//  5. Accusations and refutations also travel directly, in case gossip misses a node: dissemination.go.
+//  6. The evidence selects the timeout, which differs for a crash, a silent host and a stall: verdict_timeout.go.
+//  7. Only a quorum of refused pings shows a crash, because a firewall can refuse one path: quorum.go.
+//  8. A verdict needs the quorum, the timeout and an unanswered final probe: verdict.go.
+//  9. Without a quorum, memberlist's report applies once this node's probes confirm it: memberlist_heldback.go.
+//  10. A node that cannot reach most members reports itself in the minority, or isolated: majority_condition.go.
+//  11. A member that answers few of its witnesses' pings goes on probation: probation_loss.go.
+//  12. A member that fails again soon after its return comes back on probation: probation_flapping.go.
+//  13. One budget bounds all probes and messages: gossip/internal/base/budget.
+//  14. Six suspects at once are one event, which the rounds of a gossiped roll decide: mass.go, mass_round.go.
+//  15. A node that finds itself slow sends less and waits longer: gossip/internal/base/health.
+//  16. A member that is known only from a list that may be outdated is probed at once: outdated.go.
 //
 // # From an input to a verdict
 //
 // An input only records a fact: other nodes' reports in suspicion.go, and this node's probes in probe.go. Core.settle
-// then handles one member at a time. For a suspect, quorum.go selects the witnesses and counts their testimonies,
-// verdict_timeout.go turns the evidence into a deadline, dissemination.go passes it on, and verdict.go says unreachable or failed.
-// member.go defines a member's phases. The rules produce structured reasons, which internal/reason turns into text.
-// memberlist_heldback.go has rule 9, and majority_isolation.go rule 10. During a mass failure (mass.go), mass_round.go, mass_probe.go and
-// mass_absence.go take the place of the witnesses, and mass_retagged.go keeps old tags from returning.
+// (core_settle.go) then handles one member at a time. For a suspect, quorum.go selects the witnesses and counts their
+// testimonies, verdict_timeout.go turns the evidence into a deadline, dissemination.go passes it on, and verdict.go
+// says unreachable or failed. member.go defines a member's phases. The rules produce structured reasons, which
+// internal/reason turns into text.
+//
+// The other files have the prefix of their mechanism:
+//
+//   - core_*: inputs, effects and the table.
+//   - memberlist*: memberlist's reports of joins, leaves and failures.
+//   - merge_*: other nodes' records and digests.
+//   - mass_*: the rounds that take the place of the witnesses in a mass failure.
+//   - probation_*: members that run, but are listed as failed.
+//   - majority_*: the last stable view, and whether this node's side has most of it.
+//   - outdated*: news from a node that has slept.
+//   - member_*: the public types of a member.
+//   - journal_*: the records, changes and counters that operators see.
 //
 // # Who decides what
 //

@@ -10,6 +10,10 @@ import (
 // This file acts on the marks of a round (rule 14). A member that is marked silent and not present is suspect. It fails
 // if that is so in a second round, its timeout has expired, and this node's own probes of a few such members agree. A
 // member that is present is alive again.
+//
+// Two rounds of 3 s and two confirming probes keep a brief outage from causing verdicts (the trials "cut" and
+// "flapping-zone"). The timeouts apply from the first round, and a stalled member gets half a round more. While members
+// that were marked silent keep returning, the node's own probes wait 4 s.
 
 const (
 	// batchSize members change their state at a time, with batchPause in between. Otherwise a lost zone would overflow the

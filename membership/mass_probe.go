@@ -10,6 +10,13 @@ import (
 // A missing mark is weak evidence, because a starved node sends late and reads late. So a member is marked silent only
 // by a probe that also tries TCP, which a running host accepts however starved its process is. Each node probes the
 // members that follow it in the roster, which takes a few probes per round at any cluster size (rule 14).
+//
+// A node that already has the member as failed uses only UDP. It also probes the members of a segment whose checksum
+// differs from its own. The probes outside the budget let a congested side mark the other at all (the trial
+// "cpu-split").
+//
+// With fewer than six suspects, rounds leave a suspect to its witnesses until its verdict is overdue. If memberlist has
+// declared it dead by then, one probe gives both its mark and the confirmation.
 
 const (
 	// probesAtOnce bounds a node's probes for marks that are in progress. Its successors may get half as many more.

@@ -16,6 +16,9 @@ import (
 //
 // All other marks still merge, so a change costs about one refutation. simulator/virtual/split_test.go checks the
 // tags, and gossip/mass_test.go the cost.
+//
+// Tags stay out of the roll's checksums for this reason. If they were in them, one member's change would hide the marks
+// of its whole segment from the other side, and up to a hundred members would return one by one.
 
 // wasFailed reports whether r is failed, or has only just returned.
 func (c *Core) wasFailed(r *row) bool {

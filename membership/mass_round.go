@@ -13,6 +13,14 @@ import (
 //
 // Rounds need no common clock: a node that joins one tells a few others at once, so all begin it within some round
 // trips.
+//
+// When healing reaches one of six or more members that failed together, it begins a round. If a side has fewer than six
+// members, or the split has lasted an hour, members return one by one. State exchanges and the healer's accusations
+// wait for the round, unless the two sides disagree on one of its segments (package roll).
+//
+// A peer that has not applied the round yet would accuse the members that have just returned. So for 3 s after a round,
+// a node rejects a peer's list in which more than five live members are dead. Its own join is exempt, and so is a
+// periodic exchange with sync.digest: false.
 
 const (
 	// rosterKeepsFailed is for how long a round can bring a failed member back. The healer does it afterward.

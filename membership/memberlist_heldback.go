@@ -5,6 +5,11 @@ import "heartbeat/membership/internal/reason"
 // memberlist believes any dead message, so one deaf or slow node could remove healthy members everywhere. It also
 // trusts its own timers, so an isolated node would declare everyone failed. Its reports are therefore held back:
 // subscribers see a suspect until this node has evidence of its own (rule 9).
+//
+// That takes three unanswered probes. Each testimony replaces one of them, but never the last. One is enough in a
+// minority, and for the survivor of two, but the timeout still applies. A suspect that is still heard gets one probe
+// that waits 4 s. If the member answers directly but never refutes, the report is applied after the longest suspicion
+// timeout.
 
 // holdBack handles a failure that memberlist reported.
 func (c *Core) holdBack(r *row, inc uint32) {

@@ -10,6 +10,21 @@ import (
 // reach that member only after minutes, and the other nodes no longer testify. So the member is unverified: the node
 // probes it, and its silence counts as the confirmations that shorten memberlist's suspicion. Rule 9 then applies as to
 // any report (rule 16).
+//
+// A member is unverified, for at most 15 probe intervals, if:
+//
+//   - a peer's state says that it failed at least 10 intervals ago;
+//   - the node has just resumed, and another process has the member's name at another address;
+//   - one seed of a joining node lists it, and another has it as gone; or
+//   - the node first hears of it from a peer that has just resumed.
+//
+// In the last two cases, the node neither gossips the member nor lists its instances without connecting to them, and a
+// new agent marks its services incomplete. A congested node skips the probe.
+//
+// The other nodes keep the member failed until it answers, raises its incarnation or restarts. If a peer's list has
+// another process of the member, they cannot tell whether it is newer, so they probe it first. A node that is congested
+// or out of budget accepts the process. A new process raises its incarnation above the one in its seed's record, so an
+// old leave does not apply to it.
 
 // unverifiedFor is how long a member stays unverified at most, in probe intervals.
 const unverifiedFor = 15

@@ -16,6 +16,9 @@ import (
 //
 // Three kinds of return are never delayed: the first, because most faults happen once; that of a new process, which
 // does not inherit the old one's history; and that of many members at once, which indicates a network fault.
+//
+// A restart clears the count. No probation begins if two or more members, and over a tenth of all, fail or are accused
+// within 30 s. Without the doubled wait, each repeated pause would get a verdict (the trial "pause").
 
 const (
 	// stallHalfLife is the time in which the memory of a member's silence halves.

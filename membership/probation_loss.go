@@ -15,6 +15,10 @@ import (
 //
 // The timing of acks matters as well as their number. A member with packet loss answers in time or not at all. A slow
 // member answers late, and may also lose pings when its socket buffer overflows.
+//
+// The extended probe follows two refutations, or accusations by three nodes, within two minutes. Some witness must get
+// an answer; otherwise the cause is cut links. This probation lasts twice verdict.probation. It keeps a nearly deaf
+// member out of service (the trial "deaf").
 
 const (
 	// blameWindow is how long accusers are counted, in probe intervals. Each member is probed about once per interval.

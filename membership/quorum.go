@@ -5,6 +5,15 @@ import (
 	"slices"
 )
 
+// This file counts testimonies (rules 4 and 7). Eight witnesses and a quorum of five keep a lost testimony from leaving
+// the verdict to memberlist (the trials "host" and "loss").
+//
+//   - In a small cluster, the quorum is a majority of the unsuspected members. In a cluster of two, the survivor's
+//     probe is enough.
+//   - Failed members count toward the total for the majority, and those that have left do not.
+//   - Testimonies of a refusal need no controls and no majority. Refusals do not shorten the timeout if some member
+//     gets none and can connect. A connection that is accepted and then closed is no evidence.
+
 // standing says how much this node may conclude about a suspect from the members that it has left.
 type standing uint8
 

@@ -6,6 +6,9 @@ import (
 )
 
 // This file turns evidence into deadlines (rules 6 and 7). It writes nothing.
+//
+// After congestion, a slow or stalled suspect gets half of the longest suspicion, because its probes may have been
+// postponed (capacity.yaml).
 
 // timeout is how long after suspicion.since a verdict about r must wait. Each kind of evidence has its line here.
 func (c *Core) timeout(r *row) time.Duration {

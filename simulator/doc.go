@@ -1,11 +1,9 @@
 // Package simulator runs fault scenarios on clusters of real nodes, and checks each node's view against what really
 // happened.
 //
-// A scenario (package scenario) is played once for each seed by an engine.
-// Package virtual is the engine that runs real gossip nodes over an in-memory
-// network in virtual time. What happens goes to the oracle, which knows what
-// was really the case; its results for all seeds, put together, are a
-// result.Result.
+// A scenario (package scenario) describes a cluster, a timeline of faults, and expectations. An engine runs it once for
+// each seed: package virtual with real nodes on an in-memory network in virtual time, and packages netns and compose
+// with real agents. Package oracle judges each run, and [Run] combines the runs in a result.Result.
 //
 // In a test:
 //

@@ -24,25 +24,24 @@ import (
 	"heartbeat/simulator/virtual"
 )
 
-// Options say how to run an experiment. The zero value runs the scenario's own
-// seeds one after the other in this process.
+// Options say how to run an experiment. With the zero value, the scenario's own seeds run in virtual time, one after the
+// other, in this process.
 type Options struct {
-	// Engine plays the seeds. nil means virtual time, in the test T.
+	// Engine runs each seed. If it is nil, the seeds run in virtual time.
 	Engine engine.Engine
-	// T is the test that this runs in, if any, for when Engine is nil.
+	// T is the calling test, if there is one. It is used only if Engine is nil.
 	T *testing.T
-	// Seeds replace the scenario's.
+	// Seeds replace the scenario's seeds, unless they are empty.
 	Seeds scenario.Seeds
-	// Child is a command that runs Child on its standard input and output.
-	// With it seeds run in processes of their own, in virtual time and Jobs at a
-	// time; without it, or in real time, one after the other in this one.
+	// Child is a command that calls [Child] with its standard input and output. If it is set, each virtual-time seed runs
+	// in a process of its own. Otherwise, and with a real-time engine, the seeds run one after the other in this process.
 	Child []string
 	// Replayer is the path of heartbeat-simulator (see FindReplayer). It takes the place of Child, and repeats each
-	// seed exactly. Without it, or with 2000 nodes or more, runs are statistical.
+	// seed exactly. Without it, runs are statistical: a seed repeats its faults, but not the nodes' own random choices.
 	Replayer string
-	// Jobs is how many children run at a time; 0 means one a core.
+	// Jobs is how many child processes run at a time. 0 means one per core.
 	Jobs int
-	// Progress, when not nil, is told how the runs go.
+	// Progress, if set, receives the progress of the runs.
 	Progress Progress
 	// WantExtra decides whether a sweep or comparison of detectors adds runs with the faults that the scenario lacks.
 	// It is called before the first run, and Progress then covers the added runs. If it is nil, they are always added,
@@ -51,11 +50,9 @@ type Options struct {
 	// OnlyEssentialExtra adds those runs only if a setting of the detector varies and the scenario has no dead host.
 	// Without them, a longer timeout would then look free.
 	OnlyEssentialExtra bool
-	// TraceDir, when not empty, gets the trace of each seed, as
-	// seed-N.trace.jsonl.
+	// TraceDir, if set, is the directory for the trace of each seed, seed-N.trace.jsonl.
 	TraceDir string
-	// Version and Command go into the result: this program's version, and the
-	// command line that repeats the run.
+	// Version and Command are copied into the result: this program's version, and the command that repeats the run.
 	Version, Command string
 }
 

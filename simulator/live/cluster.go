@@ -1,5 +1,8 @@
 // Package live runs a scenario in real time: it starts real agents, injects the faults and collects the agents' events.
 // What the agents run in is a Cluster: package netns and package compose have one each.
+//
+// A real engine acts slightly late, so the oracle gets the times at which actions took effect, and not those of the
+// plan.
 package live
 
 import (

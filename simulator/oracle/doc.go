@@ -1,13 +1,13 @@
 // Package oracle compares the nodes' views with what really happened, and computes the metrics of a run.
 //
-// A [Judge] is made for one run from its plan. It is told, in the order of time, every change of every node's
-// view, every accusation, and what the nodes sent. From the plan it derives, by the same [scenario.Truth] that the
-// engine acts by, which nodes ran, which were held, and which could reach which. So it can say of every verdict
-// whether it was true, justified or a false alarm. At the end it gives a [RunResult].
+// A [Judge] follows one run. It receives, in order of time, each change of each node's view, each accusation, and the
+// traffic. From the run's plan it knows which nodes ran, which were paused, and which could reach each other; the
+// engine acts on the same [scenario.Truth]. So it can classify each verdict as true, justified (there was no path) or a
+// false positive. Its output is a [RunResult].
 //
-// [Evaluate] holds the results of all runs against the expectations of a scenario, [Summarize] puts them
-// together with intervals, [Compare] says which differences between two sets of runs are real.
+// [Evaluate] checks the results of all runs against the scenario's expectations. [Summarize] aggregates them, with
+// confidence intervals. [Compare] tests which differences between two sets of runs are significant.
 //
-// The definitions with their formulas are in docs/reference/results.md. The package knows no engine and no report
-// and does no I/O. A Judge has one owner; everything else is safe for concurrent use.
+// docs/reference/results.md has the definitions and formulas. The package imports no engine and no report, and does no
+// I/O. A Judge is not safe for concurrent use; everything else is.
 package oracle

@@ -1,4 +1,7 @@
 // Package trace records the events of a run as JSON lines, and explains suspicions, verdicts and nodes from them.
+//
+// Log divides the lines of a trace into suspicions, for the story in "simulate explain", the picture and the time of
+// dissemination.
 package trace
 
 import (

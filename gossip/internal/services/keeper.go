@@ -1,5 +1,9 @@
 // Package services maintains a node's catalog of service instances. Package service decides which instances get
 // traffic; this package adds the clock, the goroutine, and direct probes of instances whose agent is unreachable.
+//
+// The agent runs health checks and posts their results as gossiped entries. Instances get an entry each while there is
+// room, and otherwise share compressed pages. Each node joins all entries with its view in service.Find. It probes an
+// instance itself only while no agent can vouch for it, or hosts have just died.
 package services
 
 import (

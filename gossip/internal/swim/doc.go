@@ -1,6 +1,8 @@
 // Package swim is the failure detector: memberlist, the rules of package membership, and the probes and messages that
 // connect them. A [Detector] runs alone. Its owner supplies what any memberlist program does (metadata, user messages,
-// push/pull state and ack payloads) and learns of changes through [Hooks].
+// push/pull state and ack payloads) and learns of changes through [Hooks]. A node does so in gossip/delegate.go.
+// Package gossip/memberlist leaves those four channels to another program, so there the detector's messages travel in
+// acks that memberlist ignores. Each such difference is a field of [Config].
 //
 // # From a missed ack to a verdict
 //

@@ -7,6 +7,9 @@
 //   - Every node derives the same problems from the same gossiped state and view.
 //   - A report only describes. Nothing in it makes a node run anything.
 //   - A node uses at most maxPages entries.
+//
+// The task runner, "lead run" and "render" are those programs. The Raft leader compares their declarations with its
+// table, to find leads and jobs that never start.
 package tasks
 
 import (

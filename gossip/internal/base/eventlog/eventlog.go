@@ -1,4 +1,8 @@
 // Package eventlog keeps the newest events of a node for any number of readers.
+//
+// A watcher is a cursor into a bounded ring. A slow one loses the oldest events, learns how many, and never blocks the
+// node. A node's member, service and announcement events have consecutive IDs. Kinds from Host.Emit are opt-in and have
+// a second ring, so they leave no gaps in those IDs and cannot evict the others.
 package eventlog
 
 import (

@@ -20,6 +20,11 @@ import (
 // batches. A node that gets no answer at all reports the rest before it has asked. It reports the silent members to the
 // core only, as a membership.RollCall, and polls them until they answer or are declared failed. All these probes wait
 // for the scheduler (rule 13), and none is sent while a round covers all members.
+//
+// With the profile lan, the check begins after 1.5 s without an answer, and pings 3, 8 and 48 members. Without it, a
+// cut-off node would believe itself connected (the trials "isolate" and "five"). A round covers all members once an
+// eighth of the cluster, and at least three, are present. The first answer after total silence restarts the timeout of
+// rule 10. An isolated node gossips no testimony.
 
 const (
 	// sampleSize is how many members are asked with the full timeout.

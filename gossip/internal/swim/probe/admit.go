@@ -10,6 +10,10 @@ import (
 
 // Every packet and connection of a probe is charged to the node's scheduler (rule 13), unless a round has reserved it.
 // A probe that was denied a step of its plan is incomplete: an answer still counts, but silence does not.
+//
+// A probe of a suspect reserves all of its packets at once (admit), because a probe that is cut short proves nothing:
+// in an overload, every probe would spend a few packets and none would finish. A routine probe asks for each packet
+// (spend).
 
 // cost is the charge for a probe whose subject stays silent, without retries.
 func (pl plan) cost() int {
