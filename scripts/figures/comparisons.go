@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +15,11 @@ func detection(p programs) ([]figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	excerpt, err := evidence(table)
+	page, err := os.ReadFile(measurements)
+	if err != nil {
+		return nil, err
+	}
+	excerpt, err := evidence(table, string(page))
 	return []figure{{measurements, "detection", table}, {readme, "detection", excerpt}}, err
 }
 
@@ -46,31 +51,54 @@ var headlines = []struct{ title, situation, measure, unit string }{
 		"Only TCP passes, and a host loses power", "seconds to failed, p99", " s"},
 }
 
-// evidence selects the README's rows from compare's table.
-func evidence(table string) (string, error) {
+// realHeadlines are rows of the table of real agents, which "make overload" measures.
+var realHeadlines = []struct{ title, row string }{
+	{"Both sides know a split", "| A split | seconds until all views are right | "},
+	{"Detect a dead zone", "| A dead zone | seconds until all views are right | "},
+	{"A cold start", "| A cold start | seconds from the last start until all views are right | "},
+}
+
+// evidence selects the README's rows from compare's table, and from the page that has the table of real agents.
+func evidence(table, page string) (string, error) {
 	rows := parseComparison(table)
-	text := header(1, "30 simulated nodes, 10 runs, default settings", "heartbeat", "memberlist")
+	text := header(1, "With default settings", "heartbeat", "memberlist", "Serf")
+	text += row("*30 simulated nodes, 10 runs*", "", "", "")
 	for _, h := range headlines {
 		i := slices.IndexFunc(rows, func(r comparedRow) bool { return r.situation == h.situation && r.measure == h.measure })
 		if i < 0 {
 			return "", fmt.Errorf("compare printed no row %q for %q: update the headlines", h.measure, h.situation)
 		}
 		r := rows[i]
-		text += row(h.title, headlineCell(r.heartbeat, r.memberlist, h.unit), headlineCell(r.memberlist, r.heartbeat, h.unit))
+		text += row(h.title, headlineCell(r.heartbeat, r.memberlist, h.unit), headlineCell(r.memberlist, r.heartbeat, h.unit), "")
+	}
+	text += row("*150 real agents on two busy cores; three runs, and one of Serf*", "", "", "")
+	for _, h := range realHeadlines {
+		_, rest, found := strings.Cut(page, h.row)
+		line, _, _ := strings.Cut(rest, " |\n")
+		ours, serf, complete := strings.Cut(line, " | ")
+		if !found || !complete {
+			return "", fmt.Errorf("%s has no row %q: update the headlines", measurements, h.row)
+		}
+		text += row(h.title, headlineCell(ours, serf, " s"), "", headlineCell(serf, ours, " s"))
 	}
 	return text, nil
 }
 
 // headlineCell makes the lower of two values bold. A value that is no number stands for "never".
 func headlineCell(value, rival, unit string) string {
-	number, err := strconv.ParseFloat(value, 64)
+	number, err := upperEnd(value)
 	if err != nil {
 		return value
 	}
-	if other, err := strconv.ParseFloat(rival, 64); err != nil || number < other {
+	if other, err := upperEnd(rival); err != nil || number < other {
 		return "**" + value + unit + "**"
 	}
 	return value + unit
+}
+
+// upperEnd parses a number, or the end of a range such as "8.0 to 8.8".
+func upperEnd(cell string) (float64, error) {
+	return strconv.ParseFloat(cell[strings.LastIndex(cell, " ")+1:], 64)
 }
 
 func smallClusters(p programs) ([]figure, error) {

@@ -67,12 +67,13 @@ func TestEveryPartHasItsPlace(t *testing.T) {
 }
 
 func TestReadmeCopiesTheComparison(t *testing.T) {
-	_, table, _ := strings.Cut(read(t, "../../"+measurements), "<!-- figure: detection -->")
-	want, err := evidence(table)
+	page := read(t, "../../"+measurements)
+	_, table, _ := strings.Cut(page, "<!-- figure: detection -->")
+	want, err := evidence(table, page)
 	if err != nil || !strings.Contains(read(t, "../../"+readme), want) {
 		t.Errorf("the README lacks this table (%v); run make figures PARTS=detection:\n%s", err, want)
 	}
-	if _, err := evidence(strings.ReplaceAll(table, "A process is killed", "Renamed")); err == nil {
+	if _, err := evidence(strings.ReplaceAll(table, "A process is killed", "Renamed"), page); err == nil {
 		t.Error("a missing row was accepted")
 	}
 }

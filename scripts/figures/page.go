@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -28,6 +29,9 @@ func (f figure) write(label string) error {
 		return fmt.Errorf("%s needs exactly one %s, followed by %s", f.page, begin, end)
 	}
 	paragraphs := []string{before + begin, strings.TrimSpace(f.text), label, end + after}
+	if f.page == readme && f.name != "detection" { // the README names the version once
+		paragraphs = slices.Delete(paragraphs, 2, 3)
+	}
 	return os.WriteFile(f.page, []byte(strings.Join(paragraphs, "\n\n")), 0o666)
 }
 

@@ -95,8 +95,8 @@ func falsePositives(r *result.Result) (n int) {
 }
 
 func capacity(p programs) ([]figure, error) {
-	text := header(1, "Limit", "heartbeat: runs that recover", "Wrong verdicts", "Needless withdrawals",
-		"memberlist: runs that recover", "Wrong verdicts", "Needless withdrawals")
+	text := header(1, "Limit", "heartbeat: runs that recover", "Verdicts on running nodes", "Needless withdrawals",
+		"memberlist: runs that recover", "Verdicts on running nodes", "Needless withdrawals")
 	for _, limit := range []string{"cpu=0.5%", "cpu=0.4%", "cpu=0.32%", "uplink=400kbit"} {
 		cells := []string{"`" + limit + "`"}
 		for _, settings := range [][]string{{limit}, {limit, "detector=upstream"}} {
@@ -109,7 +109,7 @@ func capacity(p programs) ([]figure, error) {
 				if run.Load.FinalPackets <= 2*run.Load.IdlePackets {
 					recovered++
 				}
-				verdicts += run.Verdicts.Sum() // no node stops, so every verdict is wrong
+				verdicts += run.Verdicts.Sum() // no node stops
 				withdrawals += run.Withdrawals.Needless
 			}
 			cells = append(cells, fmt.Sprintf("%d of %d", recovered, len(r.Runs)), fmt.Sprint(verdicts), fmt.Sprint(withdrawals))

@@ -229,10 +229,10 @@ func TestCompose(t *testing.T) {
 	for name, p := range projects {
 		t.Run(name, func(t *testing.T) {
 			p.t = t
-			t.Run("README", func(t *testing.T) { // a subtest, so that its browser closes before the cluster
+			t.Run("tutorial", func(t *testing.T) { // a subtest, so that its browser closes before the cluster
 				own := *p
 				own.t = t
-				testReadmePartition(t, &own)
+				testTutorialPartition(t, &own)
 			})
 			testComposeLifecycle(t, p)
 			p.down()
@@ -250,15 +250,16 @@ func (p *project) down() {
 	}
 }
 
-// testReadmePartition runs the README's commands up to the repair as they are printed.
-func testReadmePartition(t *testing.T, p *project) {
-	readme, err := os.ReadFile(filepath.Join(p.root, "README.md"))
-	lines := regexp.MustCompile(`(?m)^docker compose [^#\n]*`).FindAllString(string(readme), 8)
-	if len(lines) < 8 {
-		t.Fatalf("the README has %d Compose commands (%v)", len(lines), err)
+// testTutorialPartition runs the tutorial's commands up to the repair as they are printed.
+func testTutorialPartition(t *testing.T, p *project) {
+	tutorial, err := os.ReadFile(filepath.Join(p.root, "docs/start/tutorial.md"))
+	lines := regexp.MustCompile("(?m)^(?:\\$ |`)(docker compose [^`\n]*)").FindAllStringSubmatch(string(tutorial), 11)
+	if len(lines) < 11 {
+		t.Fatalf("the tutorial has %d Compose commands (%v)", len(lines), err)
 	}
-	step := func(i int) []string { return p.typed(lines[i]) }
-	up, cut, members, status, ui, split, partitions, heal := step(0), step(1), step(2), step(3), step(4), step(5), step(6), step(7)
+	step := func(i int) []string { return p.typed(lines[i][1]) }
+	up, ui, cut, members, status := step(0), step(2), step(3), step(4), step(5)
+	split, why, partitions, heal := step(6), step(8), step(9), step(10)
 
 	began := time.Now()
 	p.must(3*time.Minute, up...)
@@ -295,6 +296,7 @@ func testReadmePartition(t *testing.T, p *project) {
 	b.says("headline", headline)
 	b.shoot("compose-partition")
 	p.prints(headline, 1, partitions...)
+	p.prints("n3 declares n1 failed", 0, why...)
 	p.prints(`"condition": "minority"`, 0, p.with("exec", "-T", "n1", "heartbeat", "info", "--format", "json")...)
 	p.prints("a crash cannot be ruled out", 0, p.with("exec", "-T", "n3", "heartbeat", "partitions")...)
 	wantIn(t, p.must(2*time.Minute, heal...), "healed n1,n2 | n3,n4,n5")
