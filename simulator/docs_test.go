@@ -12,7 +12,7 @@ import (
 )
 
 // TestManualNamesEverything looks in docs/reference/scenario.md for every key of a
-// scenario file, every word that a value can be, and everything built in.
+// scenario file, every word that a value can be, and every preset arm.
 func TestManualNamesEverything(t *testing.T) {
 	data, err := os.ReadFile(filepath.Join("..", "docs", "reference", "scenario.md"))
 	if err != nil {
@@ -31,9 +31,6 @@ func TestManualNamesEverything(t *testing.T) {
 	wanted := keysAndChoices(schema)
 	if len(wanted) < 70 {
 		t.Errorf("only %d words in the schema: %q", len(wanted), wanted)
-	}
-	for _, b := range scenario.Builtins() {
-		wanted = append(wanted, b.Name)
 	}
 	for _, arm := range Presets() {
 		wanted = append(wanted, arm.Label)

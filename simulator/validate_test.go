@@ -19,7 +19,7 @@ var validate = flag.Bool("validate", false, "hold the engine against theory and 
 
 var figuresPath = filepath.Join("..", "reports", "simulator-validation.txt")
 
-// falseSuspicionCells and their law: DESIGN.md B2.
+// falseSuspicionCells follow the formula in docs/reference/results.md, "Theoretical baselines".
 var falseSuspicionCells = []struct {
 	nodes int
 	loss  float64
@@ -108,7 +108,7 @@ duration: 2m
 `
 
 // validateIdleLoad: memberlist sends a ping and an ack per node and probe
-// interval, and no gossip when there is no news: DESIGN.md B1.
+// interval, and no gossip when there is no news.
 func validateIdleLoad(t *testing.T, r *report) (cpu time.Duration) {
 	r.linef(t, "B1. UDP packets per node and second of an idle cluster, 120 s, 2±1 ms, 3 seeds; right: 2.000 ± 0.05")
 	r.linef(t, "%6s  %9s  %9s  %9s", "nodes", "packets/s", "UDP B/s", "TCP B/s")
@@ -151,7 +151,7 @@ func validateQuiet(t *testing.T, r *report) time.Duration {
 	return cpuOf(res)
 }
 
-// validateCrash: what memberlist takes to notice a crash: DESIGN.md B4.
+// validateCrash: what memberlist takes to notice a crash.
 func validateCrash(t *testing.T, r *report) time.Duration {
 	res := runAllSeeds(t, plainCluster+"timeline:\n  - {at: 10s, kill: {nodes: one}}\n", "nodes=100", "loss=1%", "seeds=1-30", "duration=70s")
 	r.linef(t, "B4. One crash of 100 nodes, 2±1 ms, 1 %% loss, 30 seeds; detection by all survivors, median right: 9.3 to 10.5 s")
@@ -172,7 +172,7 @@ func validateCrash(t *testing.T, r *report) time.Duration {
 	return cpuOf(res)
 }
 
-// validateFalseSuspicions: DESIGN.md B2, a law that leaves nothing to choose.
+// validateFalseSuspicions: the formula of results.md, "Theoretical baselines", leaves nothing to choose.
 // It knows no Lifeguard: a node that stretches its probes after a failure
 // probes less often, so awareness is off.
 func validateFalseSuspicions(t *testing.T, r *report) (cpu time.Duration) {

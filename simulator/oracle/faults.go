@@ -9,6 +9,18 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
+// Each verdict, unreachable signal and leave belongs to one fault. The candidates are the faults that have begun,
+// unless they were repaired a probe round or more before the observer's suspicion began. In order of preference:
+//
+//   - The subject is down.
+//   - The subject is paused, or the link between the two is cut.
+//   - That link is degraded or bridged, one of the two is slow, or the observer is paused.
+//   - The same three, for a fault that has been repaired.
+//   - Any other candidate; such views have a row of their own. A stopped node counts only for a round after it stops or
+//     starts.
+//
+// Among equals, the latest fault wins. What a restarted node learns about an earlier death belongs to its own restart.
+
 // FaultResult is what one step of the timeline led to in one run. Every verdict counts in exactly one of them.
 type FaultResult struct {
 	// Step is the index in the timeline, or -1 for what no fault accounts for.

@@ -19,6 +19,11 @@ const glossaryTopic = `Membership
                  probe got no answer; it is taken back when the member answers
   verdict        a node's decision that an unreachable member has failed; SWIM
                  calls it confirmation. A testimony is only evidence for it
+  withdrawal     a node marking a member unreachable or failed, which stops
+                 traffic to it; it is needless if the member could be reached
+  unverified     a member that a node knows only from a list that may be
+                 outdated, and probes at once
+  ready          a node that has joined, and that its members can reach
   lapsed         a suspicion that ended without a verdict or a refutation
   probation      flap damping: a member that fails again soon after recovering
                  stays failed until nobody has accused it for a while
@@ -50,6 +55,8 @@ const glossaryTopic = `Membership
 Service discovery
   instance       one address and port of a service
   serving        listed for traffic by DNS, templates and the API
+  synchronized   a node that has joined and received all gossiped state; until
+                 then it marks its list of services incomplete
   drain          stop new traffic to an instance or a node that keeps running
   fail-open      list the instances that served last when none is healthy
   beat           a TTL check of a service, or a keepalive of a session
@@ -67,7 +74,7 @@ Leader election
 
 Client sessions
   session        a client's connection to one node, which is its owner
-  page           a shard of sessions, which has two replicas
+  page           a shard of sessions, which has two or three replicas
   release        the cleanup that is due when a session expires or its host dies
   releaser       your program that performs releases and acknowledges them
   grace          how long a failed host keeps its sessions
@@ -93,4 +100,6 @@ Simulator
                  spelled false alarm
   justified      a verdict about a running member that is cut off
   brief outage   a justified verdict about an outage of at most 5 s
+  wrong verdict  a verdict about a member that should have stayed listed: a
+                 false positive, or one about a brief outage
 `

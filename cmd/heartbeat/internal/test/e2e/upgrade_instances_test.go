@@ -12,7 +12,7 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// The table of CHANGELOG.md: n1 has the instances, n2 stays on f3e54e8, and n3 is upgraded.
+// The table of older-releases.md: n1 has the instances, n2 stays on f3e54e8, and n3 is upgraded.
 func TestOldAgentsBesideNewInstances(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
