@@ -89,6 +89,9 @@ func (h *Host) observe(ctx context.Context, p *Partition) ([]observation, error)
 	for i, t := range p.Targets {
 		helper, helperErr := h.docker.Inspect(ctx, p.helperName(i))
 		container, targetErr := h.docker.Inspect(ctx, t.Name) // by name, to find a container that Compose has recreated
+		if errors.Is(targetErr, docker.ErrNotFound) {
+			container, targetErr = h.docker.Inspect(ctx, t.ID) // it may have been renamed
+		}
 		for _, err := range []error{helperErr, targetErr} {
 			if err != nil && !errors.Is(err, docker.ErrNotFound) {
 				return nil, err
