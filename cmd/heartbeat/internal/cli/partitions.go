@@ -40,6 +40,7 @@ func (a *app) partitions(c *cli.Context) error {
 	if err != nil {
 		a.note("the replicas of the service node are not queried: %s", clean(err.Error()))
 	}
+	given := len(apis)
 	apis = append(apis, replicas...)
 	views, errs := make([]*httpapi.Members, len(apis)), make([]error, len(apis))
 	var asking sync.WaitGroup
@@ -58,9 +59,12 @@ func (a *app) partitions(c *cli.Context) error {
 		return errs[0]
 	}
 	var incomplete error
-	for _, err := range errs {
-		if err != nil {
-			a.note("%s", clean(err.Error()))
+	for i, err := range errs {
+		if err == nil {
+			continue
+		}
+		a.note("%s", clean(err.Error()))
+		if i < given { // a paused replica is only a failed member
 			incomplete = errors.New("not all of the given agents responded")
 		}
 	}

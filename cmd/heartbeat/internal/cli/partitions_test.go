@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -24,6 +25,19 @@ func TestPartitionsFromBothSides(t *testing.T) {
 		if r := heartbeat(t, "partitions"+args); r.code != 1 || !strings.Contains(r.stdout, want) {
 			t.Errorf("want exit code 1 and %q: %+v", want, r)
 		}
+	}
+}
+
+func TestSilentReplicaDoesNotFailPartitions(t *testing.T) {
+	agent := sampleAgent()
+	agent["GET /v1/members"] = httpapi.Members{Node: "n1"}
+	agent["GET /v1/partitions"] = httpapi.Partitions{Node: "n1", Condition: "connected", Agree: true}
+	address := agent.start(t)
+	replica := net.JoinHostPort("::1", address[strings.LastIndex(address, ":")+1:]) // the agent listens only on IPv4
+	t.Setenv("HEARTBEAT_ADDRESS", address)
+	t.Setenv(composeAgentsEnv, replica)
+	if r := heartbeat(t, "partitions"); r.code != 0 || !strings.Contains(r.stderr, replica) {
+		t.Errorf("want exit code 0 and a note about %s: %+v", replica, r)
 	}
 }
 
