@@ -11,9 +11,9 @@ import (
 // by a probe that also tries TCP, which a running host accepts however starved its process is. Each node probes the
 // members that follow it in the roster, which takes a few probes per round at any cluster size (rule 14).
 //
-// A node that already has the member as failed uses only UDP. It also probes the members of a segment whose checksum
-// differs from its own. The probes outside the budget let a congested side mark the other at all (the trial
-// "cpu-split").
+// A node probes its successors up to the first that is present, and uses only UDP for one that it already has as
+// failed. If the checksum of a segment differs from its own, it ignores those marks and probes the members itself.
+// Without the probes outside the budget, a congested side would never mark the other (the trial "cpu-split").
 //
 // With fewer than six suspects, rounds leave a suspect to its witnesses until its verdict is overdue. If memberlist has
 // declared it dead by then, one probe gives both its mark and the confirmation.

@@ -2,8 +2,8 @@ package membership
 
 import "time"
 
-// A pause of over 10 s restarts the node's timeouts, and so does a forward step of its clock. For 15 s, the owner then
-// forwards none of the alive messages that it had queued, and marks its state as stale.
+// A pause of over 10 s restarts the node's timeouts of rules 9 and 10, and so does a forward step of its clock. For
+// 15 s, the owner then forwards none of the alive messages that it had queued, and marks its state as stale.
 
 // Resumed reports that this process was paused until At. Pass it to [Core.Step] with an earlier time than that, or the
 // timers that expired during the pause fire first.

@@ -8,6 +8,7 @@ import (
 )
 
 // A member that recovered from a silence may pause again, so its next verdict waits twice as long as that silence.
+// Otherwise each repeated pause would get a verdict (the trial "pause").
 //
 // A member that loses half of its packets, or all of them for twenty seconds in every forty, correctly fails and
 // returns again and again, and applications move work each time. So a member that fails soon after returning is put on
@@ -18,7 +19,7 @@ import (
 // does not inherit the old one's history; and that of many members at once, which indicates a network fault.
 //
 // A restart clears the count. No probation begins if two or more members, and over a tenth of all, fail or are accused
-// within 30 s. Without the doubled wait, each repeated pause would get a verdict (the trial "pause").
+// within 30 s.
 
 const (
 	// stallHalfLife is the time in which the memory of a member's silence halves.
