@@ -22,16 +22,18 @@ import (
 
 const (
 	displacedSuffix = ".group-"
-	// maxDisplaced bounds the files that messages from the network can make a node keep.
+	// goneSuffix marks the state of a voter that the other group's bootstrap declared lost. Status does not report it.
+	goneSuffix = ".gone-"
+	// maxDisplaced bounds the files with each suffix that messages from the network can make a node keep.
 	maxDisplaced = 8
 	// displacedCheck is how often a node with such files checks whether they still exist.
 	displacedCheck = time.Second
 )
 
 // setAside renames the closed file of a voter in that group.
-func (f *file) setAside(group uint64) error {
-	target := fmt.Sprint(f.path, displacedSuffix, group)
-	earlier, _ := f.displaced() // a directory that cannot be listed is no reason to lose the state
+func (f *file) setAside(suffix string, group uint64) error {
+	target := fmt.Sprint(f.path, suffix, group)
+	earlier, _ := f.displaced(suffix) // a directory that cannot be listed is no reason to lose the state
 	if len(earlier) >= maxDisplaced {
 		target = earlier[len(earlier)-1]
 	}
@@ -41,12 +43,12 @@ func (f *file) setAside(group uint64) error {
 	return atomicfile.SyncDir(filepath.Dir(f.path))
 }
 
-// displaced returns the paths of the files that were set aside.
-func (f *file) displaced() (paths []string, err error) {
+// displaced returns the paths of the files that were set aside with that suffix.
+func (f *file) displaced(suffix string) (paths []string, err error) {
 	dir := filepath.Dir(f.path)
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
-		if strings.HasPrefix(entry.Name(), filepath.Base(f.path)+displacedSuffix) {
+		if strings.HasPrefix(entry.Name(), filepath.Base(f.path)+suffix) {
 			paths = append(paths, filepath.Join(dir, entry.Name()))
 		}
 	}
@@ -61,7 +63,7 @@ type displacedFiles struct {
 
 func (d *displacedFiles) open(node Node, f *file) {
 	list := func() (found bool) {
-		paths, err := f.displaced()
+		paths, err := f.displaced(displacedSuffix)
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
 			d.paths.Store(&paths)
 		}
@@ -85,27 +87,31 @@ func (d *displacedFiles) String() string {
 	return ""
 }
 
-// replacedBy reports whether an operator has bootstrapped that group in place of this voter's, which is then no merge.
-// If all other voters had lost their disks, the bootstrap knew only this voter's name, and not its group.
-func (b *bench) replacedBy(other *lead.Voters) bool {
-	return other.Origin.Replaces == b.voter.Standing().Group || other.Origin.Lost(b.keeper.cfg.Name)
-}
-
 // displace stops the voter in favor of another group, and keeps its state.
-func (b *bench) displace() {
+//
+// If all other voters had lost their disks, the bootstrap that replaced them knew only this voter's name. That is no
+// merge, but a name is too little evidence to delete the last copy: another cluster may have lost a voter of that name.
+func (b *bench) displace(other *lead.Voters) {
 	f, isFile := b.disk.(*file)
 	if !isFile { // a simulation
 		b.forget()
 		return
 	}
+	suffix := displacedSuffix
+	message := "another group of voters has taken over, so this node's Raft state was set aside; " +
+		"if two clusters have merged by mistake, see \"Separate two clusters\" in the runbook"
+	if other.Origin.Lost(b.keeper.cfg.Name) {
+		suffix = goneSuffix
+		message = "the voters were bootstrapped again with this node's name in --gone, so its Raft state was set aside; " +
+			"remove the file unless you need its eligible sets or job records"
+	}
 	log, group := b.keeper.cfg.Logger, b.voter.Standing().Group
 	b.retire()
-	if err := f.setAside(group); err != nil {
+	if err := f.setAside(suffix, group); err != nil {
 		log.Error().Err(err).Msg("another group of voters has taken over, and this node cannot set its Raft state aside; " +
 			"repair the data directory, and restart the agent")
 	} else {
-		log.Warn().Str("file", f.path+displacedSuffix+"*").Msg("another group of voters has taken over, so this node's " +
-			"Raft state was set aside; if two clusters have merged by mistake, see \"Separate two clusters\" in the runbook")
+		log.Warn().Str("file", f.path+suffix+"*").Msg(message)
 	}
 	b.displaced.watch.WakeUp()
 }

@@ -108,11 +108,11 @@ func TestDisplacedFilesAreBounded(t *testing.T) {
 		if err := os.WriteFile(f.path, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := f.setAside(group); err != nil {
+		if err := f.setAside(displacedSuffix, group); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if files, err := f.displaced(); len(files) != maxDisplaced || f.Written() {
+	if files, err := f.displaced(displacedSuffix); len(files) != maxDisplaced || f.Written() {
 		t.Errorf("the files are %v: %v", files, err)
 	}
 }

@@ -36,3 +36,28 @@ func TestVoterThatWasDeclaredGoneReportsNoMerge(t *testing.T) {
 		}
 	})
 }
+
+// The larger cluster once lost a voter that had the same name as the only voter of the smaller one.
+func TestMergeKeepsTheStateOfANamesakeOfALostVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		small, large := newCluster(t, "n4"), newCluster(t)
+		defer small.end()
+		defer large.end()
+		large.dir = small.dir
+		for _, name := range []string{"n1", "n2", "n3"} {
+			large.start(name)
+		}
+		found(t, small.nodes["n4"], "n4")
+		anew := lead.Reconfiguration{Names: []string{"n1"}, New: true, Gone: []string{"n4"}, Previous: time.Second}
+		if err := large.nodes["n1"].Arrange(t.Context(), anew); err != nil {
+			t.Fatal(err)
+		}
+		small.kill("n4")
+		large.start("n4")
+		time.Sleep(10 * time.Second)
+		kept, _ := filepath.Glob(filepath.Join(small.dir, "n4"+goneSuffix+"*"))
+		if len(kept) != 1 || !File(kept[0]).Written() {
+			t.Errorf("n4 has kept %v, want the only copy of its group's state", kept)
+		}
+	})
+}
