@@ -21,9 +21,11 @@ const glossaryTopic = `Membership
                  calls it confirmation. A testimony is only evidence for it
   withdrawal     a node marking a member unreachable or failed, which stops
                  traffic to it; it is needless if the member could be reached
+                 and its host was not frozen
   unverified     a member that a node knows only from a list that may be
                  outdated, and probes at once
-  ready          a node that has joined, and that its members can reach
+  ready          a node that has joined and has the gossiped state, and that
+                 its members can reach
   lapsed         a suspicion that ended without a verdict or a refutation
   probation      flap damping: a member that fails again soon after recovering
                  stays failed until nobody has accused it for a while
