@@ -34,6 +34,20 @@ func TestNoKindCrowdsOutAnother(t *testing.T) {
 	}
 }
 
+func TestCausesTakeNoRoomInAReport(t *testing.T) {
+	var findings []Finding
+	for i := range 250 {
+		args := map[string]string{"member": fmt.Sprint("n", i), "failed_for": "1m12.5s", "evidence": "mass_failure"}
+		findings = append(findings, Finding{Code: "member_failed", Severity: "critical", Args: args})
+	}
+	if got := toReported(findings); len(got) != len(findings) {
+		t.Errorf("a report has room for %d of %d failures", len(got)-1, len(findings))
+	}
+	if findings[0].Args["evidence"] == "" {
+		t.Error("the node's own finding has lost its evidence")
+	}
+}
+
 func TestEveryKindKeepsALineInAFullList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const kinds = 80
