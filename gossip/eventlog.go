@@ -61,7 +61,7 @@ func (n *Node) logChange(c membership.Change) {
 	if len(c.By) > 0 {
 		ev = ev.Strs("by", c.By)
 	}
-	ev.Str("member", c.Member.Name).Stringer("addr", c.Member.Addr).Msg(changeText(c))
+	ev.Str("member", c.Member.Name).Stringer("addr", c.Member.Addr).Msg(n.changeText(c))
 }
 
 func conditionLevel(now membership.Condition) zerolog.Level {
@@ -84,11 +84,16 @@ func conditionText(c membership.Change) string {
 }
 
 // changeText names the member, because many log viewers show only the message.
-func changeText(c membership.Change) string {
+func (n *Node) changeText(c membership.Change) string {
 	kind := c.Kind.String()
 	evidence := cause.Evidence(c.CauseArgs["evidence"])
 	if evidence.Conclusion() != "" || c.Cause == "quorum" {
 		return c.Member.Name + " failed: " + evidence.Sentence()
+	}
+	if c.Cause == "suspicion_timeout" { // its arguments tell neither a refusal nor a missing majority
+		if known := n.detector.FailureEvidence(c.Member.Name); known == cause.Refused || known == cause.CutOff {
+			return c.Member.Name + " failed: " + known.Sentence()
+		}
 	}
 	if c.Cause == "mass_failure" {
 		return c.Member.Name + " failed: " + cause.MassFailure.Sentence()

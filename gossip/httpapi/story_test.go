@@ -83,6 +83,20 @@ func TestStories(t *testing.T) {
 			1 joined 3 - engine
 			70 refuted 4 n7 inbound
 			70 updated 4 - engine`, "alive", nil},
+		{"alive, with new tags that arrive before their incarnation", `
+			1 joined 3 - engine
+			70 updated 3 - engine
+			70.08 refuted 4 n7 inbound`, "alive", nil},
+		{"alive, of itself, with a higher incarnation", `
+			1 joined 3 - engine
+			70 refuted 4 n7 inbound`, "alive", func(w *Why) { w.Node, w.Member.Local = "n7", true }},
+		{"failed in a mass failure, known only from the roll", `
+			60 accused 3 - rule
+			60 unreachable 3 - rule
+			63.7 verdict 3 - rule mass_failure`, "failed", nil},
+		{"failed by refusals, seen by a node in the minority", `
+			60 accused 3 n1 outbound
+			60.5 verdict 3 - rule refused`, "failed", func(w *Why) { w.Condition = "isolated" }},
 		{"left after it had failed and returned", verdict + `
 			70 joined 4 - engine new_process
 			75 left 4 - engine`, "left", nil},

@@ -95,7 +95,7 @@ func TestFaultsAreTold(t *testing.T) {
 			for subject < 24 && !slices.ContainsFunc(c.nodes[1].Journal(fmt.Sprint("n", subject)), byRoll) {
 				subject++
 			}
-			c.omit(`(?m)^TIME  .* (get|gets) no answer .*\n|^warn n\d+ failed: it does not answer at all.*\n`)
+			c.omit(`(?m)^TIME  .* (gets? no answer|are silent too,) .*\n|^warn n\d+ failed: it does not answer at all.*\n`)
 			c.anonymous = regexp.MustCompile(`\bn(1[4-9]|2\d)\b`)
 			c.tell(1, subject)
 			for i := 14; i <= 24; i++ {
