@@ -72,7 +72,8 @@ func TestFaultsAreTold(t *testing.T) {
 			c.tell(1, 4)
 		}},
 		"split-smaller-side": {5, func(c *toldCluster) {
-			c.omit(`(?m)^TIME  .* (get|gets) no answer .*\n`) // the few witnesses may abstain instead
+			// The few witnesses may abstain instead, and the incident may start before the last of the slow verdicts.
+			c.omit(`(?m)^TIME  .* (get|gets) no answer .*\n|^info (started|changed) .* failed or (is|are) unreachable.*\n`)
 			c.net.Partition(c.host(1), c.host(2))
 			c.tellWhen(1, 4, 3)
 			c.net.Heal()
@@ -245,6 +246,7 @@ var timings = []struct {
 }{
 	{regexp.MustCompile(`\d\d:\d\d:\d\d\.\d+ +\+[\d.]+s +`), "TIME  "},
 	{regexp.MustCompile(`\b[\d.]+(m[\d.]+)?(ms|s|m)\b`), "Ns"},
+	{regexp.MustCompile(`changed after Ns: this side`), "started Ns ago: this side"},
 	{regexp.MustCompile(`n\d+ suspects`), "NODE suspects"},
 	{regexp.MustCompile(`(the witnesses|accused by) n\d+((, | and )(n\d+|\d+ others))*`), "$1 NODES"},
 	{regexp.MustCompile(`\d+ of the (\d+) members`), "N of the $1 members"},
