@@ -29,7 +29,9 @@ func (c *Core) timeout(r *row) time.Duration {
 	if s.grouped { // nodes do not gossip its last packet, which may have come just before the first accusations
 		wait = max(wait, c.silenceWait(-c.cfg.Verdicts.ProbeInterval))
 	}
-	if (s.stalled() || c.isHeard(s)) && c.now < c.afterCongestion(0) { // it may be as overloaded as this node was
+	// A slow survivor of two reads its dead peer's last packets late, and must not wait for that (slow-survivor.yaml).
+	mayBeSlow := s.stalled() || (c.isHeard(s) && c.heldCount() > 2)
+	if mayBeSlow && c.now < c.afterCongestion(0) { // it may be as overloaded as this node was
 		wait = max(wait, c.longestSuspicion()/2)
 	}
 	if s.grouped {
