@@ -20,8 +20,8 @@ func TestVoterThatWasDeclaredGoneReportsNoMerge(t *testing.T) {
 
 		rebuilt := newCluster(t, "n1", "n2", "n4")
 		defer rebuilt.end()
-		anew := lead.Reconfiguration{Names: []string{"n1", "n2", "n4"}, New: true, Gone: []string{"n3"}, Previous: time.Second}
-		if err := rebuilt.nodes["n1"].Arrange(t.Context(), anew); err != nil {
+		bootstrap := lead.Reconfiguration{Names: []string{"n1", "n2", "n4"}, New: true, Gone: []string{"n3"}, Previous: time.Second}
+		if err := rebuilt.nodes["n1"].Arrange(t.Context(), bootstrap); err != nil {
 			t.Fatal(err)
 		}
 		file := filepath.Join(rebuilt.dir, "n3")
@@ -48,8 +48,8 @@ func TestMergeKeepsTheStateOfANamesakeOfALostVoter(t *testing.T) {
 			large.start(name)
 		}
 		found(t, small.nodes["n4"], "n4")
-		anew := lead.Reconfiguration{Names: []string{"n1"}, New: true, Gone: []string{"n4"}, Previous: time.Second}
-		if err := large.nodes["n1"].Arrange(t.Context(), anew); err != nil {
+		bootstrap := lead.Reconfiguration{Names: []string{"n1"}, New: true, Gone: []string{"n4"}, Previous: time.Second}
+		if err := large.nodes["n1"].Arrange(t.Context(), bootstrap); err != nil {
 			t.Fatal(err)
 		}
 		small.kill("n4")
