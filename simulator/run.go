@@ -24,8 +24,8 @@ import (
 	"heartbeat/simulator/virtual"
 )
 
-// Options say how to run an experiment. With the zero value, the scenario's own seeds run in virtual time, one after the
-// other, in this process.
+// Options say how to run an experiment. With the zero value, the scenario's own seeds run in virtual time, one after
+// the other, in this process.
 type Options struct {
 	// Engine runs each seed. If it is nil, the seeds run in virtual time.
 	Engine engine.Engine
@@ -33,8 +33,9 @@ type Options struct {
 	T *testing.T
 	// Seeds replace the scenario's seeds, unless they are empty.
 	Seeds scenario.Seeds
-	// Child is a command that calls [Child] with its standard input and output. If it is set, each virtual-time seed runs
-	// in a process of its own. Otherwise, and with a real-time engine, the seeds run one after the other in this process.
+	// Child is a command that calls [Child] with its standard input and output. If it is set, each virtual-time seed
+	// runs in a process of its own. Otherwise, and with a real-time engine, the seeds run one after the other in this
+	// process.
 	Child []string
 	// Replayer is the path of heartbeat-simulator (see FindReplayer). It takes the place of Child, and repeats each
 	// seed exactly. Without it, runs are statistical: a seed repeats its faults, but not the nodes' own random choices.

@@ -38,7 +38,8 @@ func union(sets ...[]int) []int {
 }
 
 // severity ranks a run by its figures in the table, the most serious first: missed expectations, false positives, the
-// longest time without a leader, failed and then unreachable nodes, the longest wrong service list, the slowest verdict.
+// longest time without a leader, failed and then unreachable nodes, the longest wrong service list, and the slowest
+// verdict.
 func severity(run *oracle.RunResult, checks []oracle.Outcome) []float64 {
 	var missed, leaderless, failed, unreachable, routing, slowest float64
 	for _, c := range checks {
