@@ -50,6 +50,20 @@ func TestAdvertisedNameNarrowsTheChoiceOfAnAddress(t *testing.T) {
 	eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2", "n3 10.9.0.3", "n4 10.9.0.44"))
 }
 
+// Both hosts have a public address in their name, but only n2 has it on an interface.
+func TestAdvertisedNameKeepsTheOutsideAddressOfANAT(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	const byName = "NETWORK_ADVERTISE=me"
+	n1 := l.host("192.168.9.1/24").withHosts("192.0.2.1 me", "192.168.9.1 me").launch("n1", byName)
+	eventually(t, n1.lists("n1 192.0.2.1"))
+	h2 := l.host("192.168.9.2/24")
+	newSwitch(t).plug(h2, "eth1", "192.0.2.2/24")
+	n3 := l.host("192.168.9.3/24").launch("n3")
+	h2.withHosts("192.0.2.2 me", "192.168.9.2 me").launch("n2", "CLUSTER_SEEDS=192.168.9.3", byName)
+	eventually(t, n3.lists("n2 192.168.9.2", "n3 192.168.9.3"))
+}
+
 // Each of the two reaches the other, so both are ready.
 func TestTwoHostsWithTheSameWrongNetworkAreToldWhatToAdvertise(t *testing.T) {
 	testtier.System(t)
