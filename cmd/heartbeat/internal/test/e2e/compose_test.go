@@ -280,15 +280,15 @@ func testTutorialPartition(t *testing.T, p *project) {
 	b := openPage(t, address, address)
 	b.says("headline", "All 5 members are up") // so the page has the round trips from before the cut
 	p.must(2*time.Minute, cut...)
-	p.prints("alive (via n3)", 0, members...)
+	p.prints("alive (via n", 0, members...)
 	p.prints(incident, 1, status...)
 	p.prints(" INF ", 0, p.with("logs", "n1")...)
 	b.says("headline", incident)
 	b.says("links-toggle", "Hide")
-	relayed := func(want string) func() error {
-		return b.lists(`#rows :is([data-name=n4], [data-name=n5]) .rtt`, `innerText.replace(/^[\d.]+ /, '')`, want)
+	relayed := func(want string) func() error { // the relay is n3, or n2 at the start of a chain
+		return b.lists(`#rows :is([data-name=n4], [data-name=n5]) .rtt`, `innerText.replace(/^[\d.]+ | n[23]$/, '')`, want)
 	}
-	eventually(t, relayed("via n3"))
+	eventually(t, relayed("via"))
 	eventually(t, b.lists("body", fmt.Sprintf("innerText.match(/%s|The current incident/g).join()", incident), incident+",The current incident"))
 	b.shoot("compose-partial")
 

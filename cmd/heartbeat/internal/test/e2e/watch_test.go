@@ -76,8 +76,8 @@ func TestPageOfASimulationShowsRelays(t *testing.T) {
 			return nil
 		})
 	}
-	shows("rows", "via n3", 2)
+	shows("rows", "via n", 2) // n3, or the other node of this side at the start of a chain
 	b.shoot("simulated-bridge")
 	shows("truth", "The scenario is over", 1)
-	shows("rows", "via n3", 0)
+	shows("rows", "via n", 0)
 }
