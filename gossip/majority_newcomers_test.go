@@ -36,4 +36,14 @@ func TestMajorityIgnoresNewcomersThatCrashed(t *testing.T) {
 		time.Sleep(settled)
 		wantMajority(t, r.all[0], false)
 	})
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) { // each half forms a stable view of its own
+		r := newRestarts(t, net, 4, 5*time.Second)
+		r.cut(0, 1)
+		for _, wait := range []time.Duration{time.Minute, 11 * time.Minute} {
+			time.Sleep(wait)
+			for _, n := range r.all {
+				wantMajority(t, n, false)
+			}
+		}
+	})
 }
