@@ -83,6 +83,21 @@ func TestCutBetweenRegionsIsRecordedUnasked(t *testing.T) {
 	})
 }
 
+// The first delay prompts more tests than the budget for slow links has, and the congestion cancels them.
+func TestPastDelayHidesNoSlowHost(t *testing.T) {
+	const timeline = `network: {latency: 1ms}
+timeline:
+  - {at: 0s, for: 100s, link: {from: all, to: all, delay: 170ms}}
+  - {at: 170s, for: 1m, link: {from: n3, to: all, both: true, delay: 170ms}}`
+	runSteady(t, 9, "20s", timeline, func(r linkRun) {
+		time.Sleep(170 * time.Second)
+		events := r.incidentsDuring(t, 0, 40*time.Second)
+		if len(events) == 0 || events[0]["fault"] != "slow" {
+			t.Errorf("n3 has been slow for 40s, and the incident events are %v", events)
+		}
+	})
+}
+
 func TestSlowLinksAdviseTheProfileNearTheTimeout(t *testing.T) {
 	for latency, advised := range map[string]bool{"130ms": false, "190ms": true} {
 		runSteady(t, 4, "30s", "network: {latency: "+latency+"}", func(r linkRun) {
