@@ -19,7 +19,7 @@ import (
 const (
 	pkg = "membership"
 	// ruleFiles turn evidence into timeouts, probes and verdicts.
-	ruleFiles = "absence decide mass ownprobe standing timeout unverified"
+	ruleFiles = "mass mass_absence outdated probe quorum verdict verdict_timeout"
 	selector  = `package membership
 import ("os"; "strconv")
 var droppedTerm, _ = strconv.Atoi(os.Getenv("DROPPED_TERM"))`
