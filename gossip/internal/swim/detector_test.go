@@ -79,8 +79,11 @@ func TestDetectorsRunWithoutANode(t *testing.T) {
 	var all []*Detector
 	for i := range 4 {
 		all = append(all, startDetector(t, fmt.Sprint("n", i)))
-		if err := all[i].Exchange(all[0].Address()); err != nil {
-			t.Fatal(err)
+		// Gossip can miss a member, and a bare detector repairs that only with memberlist's slow push/pull.
+		for _, earlier := range all[:i] {
+			if err := all[i].Exchange(earlier.Address()); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 	for _, d := range all {
