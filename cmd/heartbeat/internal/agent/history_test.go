@@ -333,6 +333,8 @@ func TestHistoryOutlivesSIGKILL(t *testing.T) {
 	a := begin(t, "a")
 	dir := t.TempDir()
 	config := childFile("b", reservedPort(t)+fmt.Sprintf("data_dir: %s\ncluster: {seeds: [%q]}\n", dir, a.gossip))
+	// With the usual quick probes, b would suspect a on a busy machine, and the history would have that too.
+	config = strings.Replace(config, "interval: 200ms, timeout: 100ms", "interval: 10s, timeout: 5s", 1)
 	b := spawn(t, config)
 	states := func(want ...string) {
 		t.Helper()
