@@ -223,6 +223,12 @@ func TestStories(t *testing.T) {
 			66 lapsed 3 - rule`, "alive", nil},
 		{"left by itself", `64 left 3 - engine`, "left", nil},
 		{"left, known by another's memory", `64 left 3 n2 memory`, "left", nil},
+		{"alive, back after a leave that a restarted node restored", `
+			64 left 3 n1 memory
+			90 joined 4 - engine`, "alive", nil},
+		{"alive, back after a failure that is known by another's memory", `
+			64 failed 3 n2 memory
+			90 joined 4 - engine`, "alive", nil},
 		{"forced out", failed + `
 			90 forced-out 3 n2 operator`, "left", func(w *Why) { w.Member.ForcedOut = true }},
 		{"pruned", failed + `
