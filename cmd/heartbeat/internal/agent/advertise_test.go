@@ -85,32 +85,17 @@ func TestCheckResolvesTheAdvertisedName(t *testing.T) {
 	}
 }
 
-// The host has none of the addresses but loopback.
-func TestMemberKeepsTheLowestAddressOfItsNameThatTheHostLacks(t *testing.T) {
-	for _, c := range []struct {
-		why, records, allowed string
-		member                bool
-		want                  string
-	}{
-		{"the cluster knows it there", "203.0.113.9 198.51.100.4 127.0.1.1", "", true, "198.51.100.4"},
-		{"it was never a member", "203.0.113.9 198.51.100.4", "", false, "me"},
-		{"the name has lost that address", "203.0.113.9", "", true, "me"},
-		{"the host had that address, and has lost it", "192.0.2.77 198.51.100.4", "", true, "me"},
-		{"the address is no longer allowed", "203.0.113.9 198.51.100.4", "203.0.113.0/24", true, "me"},
-	} {
-		s := advertising(t, "me", c.records)
-		s.DataDir = t.TempDir()
-		if c.allowed != "" {
-			s.Gossip.AllowedNetworks = []netip.Prefix{netip.MustParsePrefix(c.allowed)}
-		}
-		last := identity{Addr: netip.MustParseAddrPort("198.51.100.4:7946"), Member: c.member}
-		data, err := seal(identityKind, identityVersion, last)
-		if err := errors.Join(err, os.WriteFile(filepath.Join(s.DataDir, identityKind), data, 0o600)); err != nil {
-			t.Fatal(err)
-		}
-		if got := advertiseFor(t.Context(), s); got != c.want {
-			t.Errorf("%s: the node advertises %s, want %s", c.why, got, c.want)
-		}
+// The host has neither address of the name.
+func TestMemberDoesNotKeepAnAddressThatItsHostHasLost(t *testing.T) {
+	s := advertising(t, "me", "198.51.100.4 203.0.113.9")
+	s.DataDir = t.TempDir()
+	last := identity{Addr: netip.MustParseAddrPort("203.0.113.9:7946"), Member: true}
+	data, err := seal(identityKind, identityVersion, last)
+	if err := errors.Join(err, os.WriteFile(filepath.Join(s.DataDir, identityKind), data, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if got := advertiseFor(t.Context(), s); got != "me" {
+		t.Errorf("the node advertises %s, want a new choice among the name's addresses", got)
 	}
 }
 

@@ -45,7 +45,7 @@ func TestAdvertisedNameNarrowsTheChoiceOfAnAddress(t *testing.T) {
 	h2.withHosts("10.8.0.2 me", "10.9.0.2 me").launch("n2", seed1, byName)
 	h3.withHosts("127.0.1.1 me").launch("n3", seed1, byName)
 	// The route to the seed begins at the first address, which the name lacks.
-	h4 := l.host("10.9.0.4/24", "10.9.0.44/24").withHosts("10.7.0.4 me", "10.9.0.44 me")
+	h4 := l.host("10.9.0.4/24", "10.9.0.44/24").withHosts("10.9.0.44 me", "10.10.0.4 me")
 	h4.launch("n4", seed1, byName, "NETWORK_ADVERTISE_PORT=7946")
 	eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2", "n3 10.9.0.3", "n4 10.9.0.44"))
 }
@@ -62,6 +62,36 @@ func TestAdvertisedNameKeepsTheOutsideAddressOfANAT(t *testing.T) {
 	n3 := l.host("192.168.9.3/24").launch("n3")
 	h2.withHosts("192.0.2.2 me", "192.168.9.2 me").launch("n2", "CLUSTER_SEEDS=192.168.9.3", byName)
 	eventually(t, n3.lists("n2 192.168.9.2", "n3 192.168.9.3"))
+}
+
+// The outside address is private here, and no saved state shows that the cluster knows it.
+func TestAdvertisedNameKeepsThePrivateAddressOfANAT(t *testing.T) {
+	testtier.System(t)
+	wan := newLAN(t)
+	behindNAT := func(n int, settings ...string) *agent {
+		h := wan.site(n).host(fmt.Sprintf("192.168.%d.1/24", n))
+		h.do("ip", "route", "add", "default", "via", fmt.Sprintf("192.168.%d.254", n))
+		h = h.withHosts(fmt.Sprintf("10.70.%d.1 me", n), fmt.Sprintf("192.168.%d.1 me", n))
+		return h.launch(fmt.Sprint("n", n), append(settings, "NETWORK_ADVERTISE=me", "DATA_DIR=")...)
+	}
+	for _, a := range []*agent{behindNAT(1), behindNAT(2, "CLUSTER_SEEDS=10.70.1.1")} {
+		eventually(t, a.lists("n1 10.70.1.1", "n2 10.70.2.1"))
+		eventually(t, a.says(0, "status", "2 alive"))
+	}
+}
+
+// Without saved state, n2 would take the address of the link that it has lost for a NAT's.
+func TestMemberKeepsItsAddressWithoutTheLowestOfItsName(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	n1 := l.host("10.9.0.1/24").launch("n1")
+	h2, _ := l.twoNetworks()
+	n2 := h2.withHosts("10.8.0.2 me", "10.9.0.2 me").launch("n2", seed1, "NETWORK_ADVERTISE=me")
+	eventually(t, n2.lists("n1 10.9.0.1", "n2 10.9.0.2"))
+	h2.do("ip", "address", "flush", "dev", "eth1")
+	n2.restartWith()
+	atOnce(t, n2.says(0, "info", "10.9.0.2:7946"))
+	eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2"))
 }
 
 // Each of the two reaches the other, so both are ready.
