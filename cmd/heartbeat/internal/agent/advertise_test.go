@@ -90,6 +90,7 @@ func TestMemberDoesNotKeepAnAddressThatItsHostHasLost(t *testing.T) {
 	s := advertising(t, "me", "198.51.100.4 203.0.113.9")
 	s.DataDir = t.TempDir()
 	last := identity{Addr: netip.MustParseAddrPort("203.0.113.9:7946"), Member: true}
+	last.Beside = []netip.Addr{netip.MustParseAddr("198.51.100.4")}
 	data, err := seal(identityKind, identityVersion, last)
 	if err := errors.Join(err, os.WriteFile(filepath.Join(s.DataDir, identityKind), data, 0o600)); err != nil {
 		t.Fatal(err)

@@ -63,6 +63,7 @@ type lineage struct {
 	moved     bool                      // it has the name of the last run, but nothing shows that it is the same host
 	returned  bool                      // the agent has a former or displaced name again
 	automatic bool                      // no setting names the address
+	byName    bool                      // network.advertise is a host name
 
 	mu  sync.Mutex
 	now identity // guarded by mu
@@ -213,8 +214,12 @@ func (l *lineage) save(node *gossip.Node, voter string) bool {
 	addr := view.Self().Addr
 	wasMember := l.now.Member && l.now.Addr == addr || l.last.Member && l.last.Addr == addr
 	l.now.Addr, l.now.Member = addr, wasMember || view.Count(membership.Alive) > 1
-	if l.automatic && l.file.dir != nil {
+	switch {
+	case l.file.dir == nil:
+	case l.automatic:
 		l.keepHome()
+	case l.byName:
+		l.collectBeside()
 	}
 	data, err := seal(identityKind, identityVersion, l.now)
 	l.mu.Unlock()
@@ -234,6 +239,21 @@ func (l *lineage) keepHome() {
 	if beside, present := addrsBeside(addr); present {
 		l.now.Beside = beside
 	}
+}
+
+// collectBeside also keeps the addresses that the host has lost, so that advertiseFor takes none of them for a NAT's.
+// l.mu is held.
+func (l *lineage) collectBeside() {
+	own := l.now.Addr.Addr()
+	beside, _ := addrsBeside(own)
+	beside = append(beside, l.now.Beside...)
+	if l.last.Addr == l.now.Addr {
+		beside = append(beside, l.last.Beside...)
+	}
+	beside = slices.DeleteFunc(beside, func(addr netip.Addr) bool { return addr == own }) // the node may have moved to it
+	slices.SortFunc(beside, netip.Addr.Compare)
+	beside = slices.Compact(beside)
+	l.now.Beside = beside[:min(len(beside), maxBeside)]
 }
 
 // standIn returns services.Options.StandIn.

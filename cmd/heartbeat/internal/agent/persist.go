@@ -62,6 +62,7 @@ func (a *agent) recall(cfg gossip.Config) {
 		file.replace = gossip.WriteFileAtomic
 	}
 	names := loadLineage(file, a.node, cfg, a.settings.Seeds)
+	names.byName = isName(a.settings.Gossip.Advertise)
 	a.lineage = names
 	remedy := newNameRemedy(a.node, a.settings)
 	a.node.ReportProblems(remedy.problems)

@@ -89,9 +89,22 @@ func TestMemberKeepsItsAddressWithoutTheLowestOfItsName(t *testing.T) {
 	n2 := h2.withHosts("10.8.0.2 me", "10.9.0.2 me").launch("n2", seed1, "NETWORK_ADVERTISE=me")
 	eventually(t, n2.lists("n1 10.9.0.1", "n2 10.9.0.2"))
 	h2.do("ip", "address", "flush", "dev", "eth1")
-	n2.restartWith()
-	atOnce(t, n2.says(0, "info", "10.9.0.2:7946"))
-	eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2"))
+	for range 2 { // the second start follows a run in which the host never had that address
+		n2.restartWith()
+		atOnce(t, n2.says(0, "info", "10.9.0.2:7946"))
+		eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2"))
+	}
+}
+
+// The host has never had the lowest address, so the one that it has saved does not count.
+func TestMemberMovesToTheOutsideAddressOfItsNewName(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	l.host("10.9.0.1/24").launch("n1")
+	n2 := l.host("10.9.0.2/24").withHosts("10.7.0.2 me", "10.9.0.2 me").launch("n2", seed1)
+	eventually(t, n2.lists("n1 10.9.0.1", "n2 10.9.0.2"))
+	n2.restartWith("NETWORK_ADVERTISE=me")
+	atOnce(t, n2.says(0, "info", "10.7.0.2:7946"))
 }
 
 // Each of the two reaches the other, so both are ready.
