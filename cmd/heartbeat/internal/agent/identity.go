@@ -245,7 +245,10 @@ func (l *lineage) keepHome() {
 // l.mu is held.
 func (l *lineage) collectBeside() {
 	own := l.now.Addr.Addr()
-	beside, _ := addrsBeside(own)
+	beside, present := addrsBeside(own)
+	if !present { // keepHome would later take a NAT's outside address for that of a lost link
+		beside = nil
+	}
 	beside = append(beside, l.now.Beside...)
 	if l.last.Addr == l.now.Addr {
 		beside = append(beside, l.last.Beside...)

@@ -107,6 +107,25 @@ func TestMemberMovesToTheOutsideAddressOfItsNewName(t *testing.T) {
 	atOnce(t, n2.says(0, "info", "10.7.0.2:7946"))
 }
 
+// The outside address was never on a link of the host, so its own address does not merely stand in for that one.
+func TestServicesPassAfterTheNameOfANATIsDropped(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	h1, h2 := l.host("10.9.0.1/24"), l.host("10.9.0.2/24")
+	h1.do("ip", "route", "add", "10.7.0.2", "via", "10.9.0.2")
+	h2.do("ip", "route", "add", "local", "10.7.0.2", "dev", "lo") // delivers the address, which no interface has
+	h1.launch("n1")
+	services := t.TempDir()
+	if err := os.WriteFile(filepath.Join(services, "web.yaml"), []byte("{name: web, port: 80}"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	n2 := h2.withHosts("10.7.0.2 me").launch("n2", seed1, "NETWORK_ADVERTISE=me", "SERVICES_DIR="+services)
+	eventually(t, n2.lists("n1 10.9.0.1", "n2 10.7.0.2"))
+	n2.restartWith("NETWORK_ADVERTISE=")
+	eventually(t, n2.lists("n1 10.9.0.1", "n2 10.9.0.2"))
+	eventually(t, n2.says(0, "services web", "10.9.0.2:80", "passing"))
+}
+
 // Each of the two reaches the other, so both are ready.
 func TestTwoHostsWithTheSameWrongNetworkAreToldWhatToAdvertise(t *testing.T) {
 	testtier.System(t)
