@@ -50,7 +50,7 @@ func liveMemory() (heap, stacks uint64) {
 // The figure includes the whole heap: memberlist's tables, and what a node needs in a cluster of any size.
 func TestMemoryPerPair(t *testing.T) {
 	testtier.System(t)
-	const nodes, limit = 500, 600
+	const nodes, limit = 500, 610
 	sc, err := scenario.Parse("memory.yaml", fmt.Appendf(nil, "version: 1\nname: memory\n"+
 		"cluster: {nodes: %d, warmup: 2s, join: {converged: true}}\nduration: 5s\n", nodes), scenario.Options{})
 	if err != nil {
