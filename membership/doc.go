@@ -31,6 +31,8 @@
 //     control probes to other members, to rule out a fault of their own. A testimony reports a silent subject.
 //   - The owner is the program that feeds the core and executes its effects: swim.Detector.
 //   - A member is held while it is alive or suspect, and gone once it has failed or left.
+//   - A failure is held back while memberlist has declared the member dead, and this node still shows it as suspect
+//     (rule 9). The type hold and [EntryHeld] have this second meaning.
 //   - A member on probation runs, but is shown as failed until it has gone unaccused for a while.
 //   - A trial is a scenario of "make compare" (scripts/compare/trials.go). Comments name the trial, or the file in
 //     scripts/scenarios, that a value is there for. Not every value has been varied on its own.
@@ -38,9 +40,11 @@
 //
 // # Rules
 //
-// Code and tests cite these numbers. docs/start/how-it-works.md has the full text.
+// Code and tests cite these numbers. docs/start/how-it-works.md has the full text. The core decides each member's
+// state. Its owner decides whom to probe routinely and when to accuse, so rules 1, 2, 13 and 15 are partly or wholly
+// outside this package.
 //
-//  1. A node accuses a member that misses its probe, and a running member refutes that: suspicion.go, refutation.go.
+//  1. A node accuses a member that misses its probe: swim/probe/routine.go. A running member refutes: refutation.go.
 //  2. An answer on any path counts, whether direct, through a relay or by TCP: swim/probe/probe.go, probe_relays.go.
 //  3. Witnesses probe a suspect, and testify if it is silent while their controls answer: witnesses.go, probe.go.
 //  4. A quorum of testimonies and the node's own unanswered probe make a suspect unreachable: quorum.go.
@@ -59,11 +63,11 @@
 //
 // # From an input to a verdict
 //
-// An input only records a fact: other nodes' reports in suspicion.go, and this node's probes in probe.go. Core.settle
-// (core_settle.go) then handles one member at a time. For a suspect, quorum.go selects the witnesses and counts their
-// testimonies, verdict_timeout.go turns the evidence into a deadline, dissemination.go passes it on, and verdict.go
-// says unreachable or failed. member.go defines a member's phases. The rules produce structured reasons, which
-// internal/reason turns into text.
+// An input records a fact, and may make a member suspect: other nodes' reports in suspicion.go, and this node's probes
+// in probe.go. Core.settle (core_settle.go) then handles one member at a time. For a suspect, witnesses.go selects the
+// witnesses, quorum.go counts their testimonies, verdict_timeout.go turns the evidence into a deadline,
+// dissemination.go passes it on, and verdict.go says unreachable or failed. member.go defines a member's phases. The
+// rules produce structured reasons, which internal/reason turns into text.
 //
 // The other files have the prefix of their mechanism:
 //

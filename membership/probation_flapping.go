@@ -171,20 +171,20 @@ func (c *Core) tries(r *row, f fact) bool {
 		if r.fact.state != Failed || flaps == 0 || c.manyFell(r.past.fellAt, false) {
 			return false
 		}
-		r.trial = trial{takes: c.cfg.Verdicts.Probation << min(flaps-1, maxDoublings), clean: c.now}
-		c.reportProbation(r, f.inc, reason.Probation{Flaps: flaps, Takes: r.trial.takes})
+		r.probation = probation{takes: c.cfg.Verdicts.Probation << min(flaps-1, maxDoublings), clean: c.now}
+		c.reportProbation(r, f.inc, reason.Probation{Flaps: flaps, Takes: r.probation.takes})
 	}
 	f.since = r.fact.since
 	c.become(r, phaseProbation, f)
 	return true
 }
 
-// accusedOnTrial restarts r's probation period. The accuser must be alive and differ from the previous one, so that one
-// deaf or slow node, which accuses everyone, cannot keep a healthy member out.
-func (c *Core) accusedOnTrial(r *row, inc uint32, accuser string) {
+// accusedOnProbation restarts r's probation period. The accuser must be alive and differ from the previous one, so that
+// one deaf or slow node, which accuses everyone, cannot keep a healthy member out.
+func (c *Core) accusedOnProbation(r *row, inc uint32, accuser string) {
 	w := c.table.get(accuser)
-	if r.phase == phaseProbation && inc >= r.fact.inc && accuser != r.trial.blamer && w != nil && w.fact.state == Alive {
-		r.trial.clean, r.trial.blamer = c.now, w.fact.name
+	if r.phase == phaseProbation && inc >= r.fact.inc && accuser != r.probation.blamer && w != nil && w.fact.state == Alive {
+		r.probation.clean, r.probation.blamer = c.now, w.fact.name
 		c.version++ // views show the end
 		c.touch(r)
 	}

@@ -34,11 +34,11 @@ func (v *View) ProbationEnd(name string) time.Time {
 	return time.Time{}
 }
 
-func (t trial) end() time.Duration { return t.clean + t.takes }
+func (p probation) end() time.Duration { return p.clean + p.takes }
 
-// reportProbation follows the start of r's trial.
+// reportProbation follows the start of r's probation.
 func (c *Core) reportProbation(r *row, inc uint32, why reason.Probation) {
 	c.totals.tally.Probations++
 	c.write(EntryProbation, r.fact, inc, "", SourceRule, why)
-	c.effects = append(c.effects, ProbationBegan{r.fact.name, c.epoch.Add(r.trial.end()), why.String()})
+	c.effects = append(c.effects, ProbationBegan{r.fact.name, c.epoch.Add(r.probation.end()), why.String()})
 }

@@ -1,9 +1,6 @@
 package membership
 
-import (
-	"math"
-	"slices"
-)
+import "slices"
 
 // This file counts testimonies (rules 4 and 7). Eight witnesses and a quorum of five keep a lost testimony from leaving
 // the verdict to memberlist (the trials "host" and "loss").
@@ -24,15 +21,6 @@ const (
 	majority                 // most stable members and most held members are unaccused
 )
 
-// panel is the set of witnesses for a subject in this node's current view (rule 3).
-type panel struct {
-	seed      uint64
-	witnesses []*row // lowest score first
-	plausible uint64 // the highest score that could make a member a witness in another node's view
-	needs     int    // the size of a quorum; 0 if there are too few members
-	standing  standing
-}
-
 // quorumCheck is a panel with its result. A review computes it once for all rules.
 type quorumCheck struct {
 	panel
@@ -49,19 +37,6 @@ func (v *Verdicts) quorumOf(available int) int {
 		return 0
 	}
 	return min(v.Quorum, min(v.Witnesses, available)/2+1)
-}
-
-// panel scores all members and selects the witnesses. It costs O(n).
-func (c *Core) panel(r *row, inc uint32) panel {
-	k := c.cfg.Verdicts.Witnesses
-	p := panel{seed: seedOf(r, inc), plausible: math.MaxUint64, standing: c.standing(r)}
-	p.needs = c.cfg.Verdicts.quorumOf(c.available(r))
-	drawn := c.drawn(r, 2*k, func(m *row) uint64 { return lot(p.seed, m) })
-	if len(drawn) == 2*k {
-		p.plausible = lot(p.seed, drawn[2*k-1])
-	}
-	p.witnesses = drawn[:min(k, len(drawn))]
-	return p
 }
 
 // available counts the unaccused members other than the subject, which may be nil.
@@ -86,18 +61,6 @@ func (c *Core) standing(subject *row) standing {
 		return majority
 	}
 	return minority
-}
-
-// admits reports whether the member could be a witness in some node's view.
-func (p panel) admits(m *row) bool { return lot(p.seed, m) <= p.plausible }
-
-// names returns the witnesses' names in rank order.
-func (p panel) names() []string {
-	names := make([]string, len(p.witnesses))
-	for i, m := range p.witnesses {
-		names[i] = m.fact.name
-	}
-	return names
 }
 
 // checkQuorum counts the testimonies against a suspect (rule 4).

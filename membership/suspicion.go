@@ -74,7 +74,7 @@ func (c *Core) accused(in Accused) {
 		c.totals.ignored++
 		return
 	}
-	c.accusedOnTrial(r, in.Incarnation, in.Accuser)
+	c.accusedOnProbation(r, in.Incarnation, in.Accuser)
 	if r.fact.local {
 		if in.Incarnation >= r.fact.inc {
 			c.addAccuser(r, in, reason.AccusedItself)
