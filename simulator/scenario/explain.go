@@ -188,8 +188,13 @@ func (s *Scenario) describeFault(st *Step) string {
 			who = "one random stopped node"
 		}
 		return fmt.Sprintf("%s %s%s", who, verb, staggerWords(st.Start.Stagger))
+	case st.Restart != nil:
+		return describeRestart(st.Restart, n)
 	}
-	r := st.Restart
+	return unknownFault
+}
+
+func describeRestart(r *Restart, n int) string {
 	who, verb := subject(r.Nodes, n, "is killed and starts", "are killed and start")
 	if r.Graceful {
 		who, verb = subject(r.Nodes, n, "leaves gracefully and starts", "leave gracefully and start")

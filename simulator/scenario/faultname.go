@@ -8,6 +8,9 @@ import (
 	"strings"
 )
 
+// unknownFault stands in for a new fault's missing name or description, which TestEveryPlaceHasEveryFault reports.
+const unknownFault = "an unknown fault"
+
 // FaultName names a step's fault in a few words that hold for every seed. It leaves out when and how often it happens.
 func (s *Scenario) FaultName(step int) string {
 	st := &s.Timeline[step]
@@ -53,8 +56,10 @@ func (s *Scenario) faultName(st *Step) string {
 		return does("leaves", "leave")
 	case st.Start != nil:
 		return does("starts", "start")
+	case st.Kill != nil, st.Restart != nil:
+		return does("is killed", "are killed")
 	}
-	return does("is killed", "are killed")
+	return unknownFault
 }
 
 func (s *Scenario) partitionName(p *Partition) string {

@@ -181,7 +181,7 @@ func choiceSchema(t reflect.Type, name string) object {
 	if t != reflect.TypeFor[Step]() {
 		return object{"required": []string{name}}
 	}
-	if slices.Contains([]string{"partition", "link", "pause", "stall", "unwell"}, name) {
+	if stepWith(name).lasting() {
 		return object{"required": []string{name, "for"}}
 	}
 	return object{"required": []string{name}, "properties": object{"for": false, "flap": false}}

@@ -5,7 +5,7 @@ import "time"
 // Step is one entry of the timeline: one fault, when it strikes, and how long it lasts.
 //
 // Partition, link, pause, stall and unwell last: they need For. Kill, start, leave and restart happen at once and
-// must not have it.
+// must not have it. To add a fault, follow "Adding a fault" in ARCHITECTURE.md.
 type Step struct {
 	// At is when the fault starts, counted from time 0.
 	At time.Duration `yaml:"at,required"`
