@@ -18,11 +18,13 @@
 //   - Indirect probe, through "relays": without an ack, it asks three members to ping the target for it
 //     (handleIndirectPing): swim/probe/indirect.go.
 //   - Suspicion, begun by an "accusation": if they get no ack either, the target is suspect (suspectNode):
-//     suspicion.go.
+//     swim/probe/routine.go accuses, and suspicion.go records it.
 //   - Dissemination, or "gossip": each node repeats the accusation to a few others (gossip). Evidence also travels
 //     directly: dissemination.go.
 //   - Refutation: a suspect that runs raises its incarnation number, which ends the suspicion (refute): refutation.go.
 //   - Confirmation, or "verdict": a suspect that does not is declared failed (deadNode): verdict.go.
+//
+// testdata/cluster/swim.txt shows these steps among three cores, message by message.
 //
 // # Other terms
 //

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This file is TestModel's stand-in for a core's owner: the process, the network, memberlist and the prober.
+// This file stands in for a core's owner in TestModel and TestSWIM: the process, the network, memberlist and the prober.
 
 type status uint8
 
@@ -77,6 +77,9 @@ func (n *node) start() {
 	n.step(Joined{Name: n.name, Addr: self.addr(), Incarnation: 1, Life: n.life, Rolls: n.rolls})
 	for _, other := range n.others(nil) {
 		n.after(time.Millisecond, func() { n.pushPull(other) })
+	}
+	if n.transcript != nil { // it begins each routine probe itself
+		return
 	}
 	n.every(time.Second, n.probeNext)
 	n.every(10*time.Second, func() { n.pushPull(n.anyNode()) })
@@ -156,9 +159,11 @@ func (n *node) reaches(to *node) bool {
 	return !n.cut[n.id][to.id] && to.status != poweredOff && n.rand.Float64() >= n.loss[to.id]
 }
 
-// send delivers a packet, unless it is lost.
-func (n *node) send(to *node, deliver func()) {
-	if n.reaches(to) {
+// send delivers a packet, unless it is lost. The message is only for transcripts: see describeMessage.
+func (n *node) send(to *node, message any, deliver func()) {
+	arrives := n.reaches(to)
+	n.printMessage(to, message, arrives)
+	if arrives {
 		to.after(time.Millisecond+n.upTo(20*time.Millisecond), func() {
 			to.packetAt[n.id] = n.now
 			if to.oracle.members[n.id].state == Suspect {
@@ -169,25 +174,27 @@ func (n *node) send(to *node, deliver func()) {
 	}
 }
 
-func (n *node) sendAll(to []Target, deliver func(*node)) {
+func (n *node) sendAll(to []Target, message any, deliver func(*node)) {
 	for _, target := range to {
 		o := n.named(target.Name)
-		n.send(o, func() { deliver(o) })
+		n.send(o, message, func() { deliver(o) })
 	}
 }
 
 // broadcast stands in for gossip, which is slower than a direct packet and is repeated.
-func (n *node) broadcast(deliver func(*node)) {
+func (n *node) broadcast(message any, deliver func(*node)) {
 	for _, o := range n.others(n.holds) {
 		for round := range time.Duration(2) {
-			n.after(round*200*time.Millisecond+n.upTo(200*time.Millisecond), func() { n.send(o, func() { deliver(o) }) })
+			n.after(round*200*time.Millisecond+n.upTo(200*time.Millisecond), func() {
+				n.send(o, gossiped{message}, func() { deliver(o) })
+			})
 		}
 	}
 }
 
 // memberlist.
 
-func (n *node) gossip(m rumor) { n.broadcast(func(o *node) { o.receive(m) }) }
+func (n *node) gossip(m rumor) { n.broadcast(m, func(o *node) { o.receive(m) }) }
 
 // receive passes a message through the tap to memberlist.
 func (n *node) receive(m rumor) {
@@ -268,11 +275,16 @@ func (n *node) refute(inc uint32) {
 	}
 }
 
+// sendAccusation sends this node's accusation directly, without gossip.
+func (n *node) sendAccusation(to, subject *node, inc uint32) {
+	n.send(to, rumor{about: subject, state: Suspect, inc: inc, by: n.name}, func() { to.accusedBy(n, subject, inc) })
+}
+
 // accusedBy handles an accusation that was sent directly. A stale one is answered with the refutation (rule 5).
 func (n *node) accusedBy(from, subject *node, inc uint32) {
 	n.receive(rumor{about: subject, state: Suspect, inc: inc, by: from.name})
 	if m := n.peers[subject.id]; m.state == Alive && m.inc > inc {
-		n.send(from, func() { from.receive(m) })
+		n.send(from, m, func() { from.receive(m) })
 	}
 }
 
@@ -281,7 +293,7 @@ func (n *node) pushPull(o *node) {
 	push := func(from, to *node, then func()) {
 		peers, records := from.peers, from.core.Records(epoch.Add(n.now))
 		stable := from.core.Stable()
-		from.send(to, func() {
+		from.send(to, "member list", func() {
 			for _, m := range peers {
 				if m.state == Suspect || m.state == Failed {
 					m.state, m.by = Suspect, to.name
@@ -322,9 +334,9 @@ func (n *node) heal() {
 
 func (n *node) ping(o *node, acked func()) {
 	life := n.life
-	n.send(o, func() {
+	n.send(o, "ping", func() {
 		if n.life == life {
-			o.send(n, acked)
+			o.send(n, "ack", acked)
 		}
 	})
 }
@@ -356,25 +368,30 @@ func (n *node) probe(o *node, timeout time.Duration, done func(probeResult)) {
 		}
 		n.ping(o, func() { finish(probeResult{answered: true}) })
 		for _, relay := range n.others(func(r *node) bool { return r != o && n.holds(r) }) {
-			n.send(relay, func() {
-				relay.ping(o, func() { relay.send(n, func() { finish(probeResult{answered: true, via: relay.name}) }) })
+			n.send(relay, "ping-req "+o.name, func() {
+				relay.ping(o, func() {
+					relay.send(n, "ack of "+o.name, func() { finish(probeResult{answered: true, via: relay.name}) })
+				})
 			})
 		}
 		n.after(timeout/2, func() { finish(probeResult{}) })
 	})
 }
 
-// probeNext is the routine probe.
+// probeNext sends the routine probe to the next member.
 func (n *node) probeNext() {
 	held := n.others(n.holds)
 	if n.turn++; len(held) == 0 {
 		return
 	}
-	o := held[n.turn%len(held)]
+	n.probeRoutinely(held[n.turn%len(held)])
+}
+
+func (n *node) probeRoutinely(o *node) {
 	inc := n.peers[o.id].inc
 	// memberlist's ping repeats an accusation. During faults the model omits that, so that more suspicions expire.
 	if n.peers[o.id].state == Suspect && n.now >= faultsUntil {
-		n.send(o, func() { o.accusedBy(n, o, inc) })
+		n.sendAccusation(o, o, inc)
 	}
 	n.probe(o, n.cfg.Verdicts.ProbeInterval, func(r probeResult) {
 		if r == (probeResult{answered: true}) && n.health == 0 && n.via[o.id] == "" {
@@ -448,7 +465,7 @@ func (n *node) pingControls(controls []Target) map[*node]bool {
 func (n *node) probeSuspect(e Probe) {
 	o, controls := n.named(e.Subject.Name), n.pingControls(e.Controls)
 	if !e.Last { // a witness's ping carries the accusation
-		n.send(o, func() { o.accusedBy(n, o, e.Incarnation) })
+		n.sendAccusation(o, o, e.Incarnation)
 	}
 	if e.Connect && o.status == paused && n.reaches(o) && o.reaches(n) {
 		n.after(300*time.Millisecond, func() { n.step(Accepted{o.name, e.Incarnation}) })
@@ -496,6 +513,7 @@ func (n *node) step(in Input) {
 }
 
 func (n *node) execute(e Effect) {
+	n.printDecision(e)
 	switch e := e.(type) {
 	case Changed, Reachability, RouteChanged, ProbationBegan: // the oracle is the subscriber
 	case Probe:
@@ -523,16 +541,18 @@ func (n *node) execute(e Effect) {
 		deliver := func(o *node) {
 			o.step(Testified{e.Findings})
 			if m := o.peers[n.named(e.Subject).id]; m.state == Alive && m.inc > e.Incarnation && e.Asker != "" {
-				o.send(n, func() { n.receive(m) })
+				o.send(n, m, func() { n.receive(m) })
 			}
 		}
-		if n.sendAll(e.To, deliver); !e.Quietly {
-			n.broadcast(deliver)
+		if n.sendAll(e.To, e, deliver); !e.Quietly {
+			n.broadcast(e, deliver)
 		}
 	case Summon:
-		n.sendAll(e.To, func(o *node) { o.accusedBy(n, n.named(e.Subject), e.Incarnation) })
+		for _, target := range e.To {
+			n.sendAccusation(n.named(target.Name), n.named(e.Subject), e.Incarnation)
+		}
 	case Doubt:
-		n.broadcast(func(o *node) { o.step(e) })
+		n.broadcast(e, func(o *node) { o.step(e) })
 	case Refute:
 		n.refute(e.Incarnation)
 	case Confirm:
@@ -541,7 +561,7 @@ func (n *node) execute(e Effect) {
 		n.merge(rumor{about: n.named(e.Subject), state: Failed, inc: e.Incarnation})
 	case SendRoll:
 		for _, page := range e.Pages {
-			n.sendAll(e.To, func(o *node) { o.step(RollReceived{page}) })
+			n.sendAll(e.To, "roll", func(o *node) { o.step(RollReceived{page}) })
 		}
 	case Evict:
 		if m := &n.peers[n.named(e.Subject).id]; m.state.held() && m.inc <= e.Incarnation {
