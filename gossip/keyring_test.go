@@ -82,6 +82,7 @@ func TestKeyringFileKeepsEveryChange(t *testing.T) {
 
 func TestLoadKeyringRefuses(t *testing.T) {
 	good := newKey(t, 256)
+	const form = `is not a JSON list: write only the key, in brackets and quotes, as in ["KEY"]`
 	for _, tc := range []struct {
 		name, content string
 		mode          fs.FileMode
@@ -89,6 +90,13 @@ func TestLoadKeyringRefuses(t *testing.T) {
 	}{
 		{"readable by others", `["` + good + `"]`, 0o644, "run chmod 600"},
 		{"torn", `["` + good[:10], 0o600, "is damaged: it is not a JSON list"},
+		{"torn after a key", `["` + good + `",`, 0o600, "is damaged"},
+		{"bare key", good + "\n", 0o600, form},
+		{"bare key from Windows", "\ufeff" + good + "\r\n", 0o600, form},
+		{"quoted key", `"` + good + `"`, 0o600, form},
+		{"Serf's setting", `{"encrypt_key":"` + good + `"}`, 0o600, form},
+		{"Consul's setting", `encrypt = "` + good + `"`, 0o600, form},
+		{"list without quotes", `[` + good + `]`, 0o600, `as in ["KEY"]`},
 		{"empty", ``, 0o600, "is damaged"},
 		{"no key", `[]`, 0o600, "it has 0 keys"},
 		{"not base64", `["!!!"]`, 0o600, "key 1 of 1: the key is not valid base64"},
