@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
 )
 
@@ -82,5 +83,13 @@ func TestSpreadIsDrawnFromTheAccusation(t *testing.T) {
 	got := drawSpread([][2]oracle.Number{{6, 0}, {6.25, 0.5}, {6.375, 1}})
 	if !strings.Contains(got, "H60.0V220.0H422.5V130.0H603.8V40.0") || !strings.Contains(got, ">400<") {
 		t.Error(got)
+	}
+}
+
+func TestEveryConditionIsAScenario(t *testing.T) {
+	for _, c := range conditions {
+		if _, err := simulator.Parse("steady.yaml", c.scenario(3)); err != nil {
+			t.Errorf("%s: %v", c.title, err)
+		}
 	}
 }
