@@ -280,12 +280,19 @@ func testTutorialPartition(t *testing.T, p *project) {
 	b := openPage(t, address, address)
 	b.says("headline", "All 5 members are up") // so the page has the round trips from before the cut
 	p.must(2*time.Minute, cut...)
-	p.prints("alive (via n", 0, members...)
+	// The relay is n3, or n2 at the start of a chain.
+	relays := regexp.MustCompile(`(?m)^n[45] +\S+ +alive \(via n[23]\)`)
+	eventually(t, func() error {
+		if out, err := p.run(time.Minute, members...); err != nil || len(relays.FindAllString(out, -1)) != 2 {
+			return fmt.Errorf("want n4 and n5 alive via n2 or n3: %v\n%s", err, out)
+		}
+		return nil
+	})
 	p.prints(incident, 1, status...)
 	p.prints(" INF ", 0, p.with("logs", "n1")...)
 	b.says("headline", incident)
 	b.says("links-toggle", "Hide")
-	relayed := func(want string) func() error { // the relay is n3, or n2 at the start of a chain
+	relayed := func(want string) func() error {
 		return b.lists(`#rows :is([data-name=n4], [data-name=n5]) .rtt`, `innerText.replace(/^[\d.]+ | n[23]$/, '')`, want)
 	}
 	eventually(t, relayed("via"))

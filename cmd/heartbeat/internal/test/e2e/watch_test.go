@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -68,15 +69,16 @@ func TestPageOfASimulationShowsRelays(t *testing.T) {
 	t.Parallel()
 	_, address := openedPage(t, "simulate", "run", "bridge", "--set", "for=60s", "--set", "duration=90s", "--watch", "--speed", "10")
 	b := openPage(t, address, address)
-	shows := func(id, text string, want int) {
+	shows := func(id, pattern string, want int) {
 		eventually(t, func() error {
-			if got := browsertest.Eval[string](b.Page, "$('"+id+"').innerText"); strings.Count(got, text) != want {
-				return fmt.Errorf("want %q %d times in %q", text, want, got)
+			got := browsertest.Eval[string](b.Page, "$('"+id+"').innerText")
+			if len(regexp.MustCompile(pattern).FindAllString(got, -1)) != want {
+				return fmt.Errorf("want %q %d times in %q", pattern, want, got)
 			}
 			return nil
 		})
 	}
-	shows("rows", "via n", 2) // n3, or the other node of this side at the start of a chain
+	shows("rows", `via n[23]\b`, 2) // n1's relay is n3, or n2 at the start of a chain
 	b.shoot("simulated-bridge")
 	shows("truth", "The scenario is over", 1)
 	shows("rows", "via n", 0)
