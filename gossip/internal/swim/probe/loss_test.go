@@ -15,6 +15,25 @@ func (n *network) losePings(name string, count int) {
 // congest makes the node congested for 3 s. It then recovers for 20 s.
 func (n *network) congest() { n.prober.cfg.Health.NoteDrop() }
 
+// putOnProbation lets n2 fail and return twice.
+func (n *network) putOnProbation() {
+	m := member(2)
+	n.core, _ = membership.New(membership.Config{Self: "n1", Verdicts: &membership.Verdicts{}}, time.Now())
+	for _, input := range []membership.Input{
+		membership.Joined{Name: "n3", Addr: member(3).Addr},
+		membership.Joined{Name: "n4", Addr: member(4).Addr},
+		membership.Joined{Name: m.Name, Addr: m.Addr, Incarnation: 1},
+		membership.EngineFailed{Name: m.Name, Incarnation: 1},
+		membership.Joined{Name: m.Name, Addr: m.Addr, Incarnation: 2},
+		membership.EngineFailed{Name: m.Name, Incarnation: 2},
+		membership.Joined{Name: m.Name, Addr: m.Addr, Incarnation: 3},
+		membership.Joined{Name: "n1", Addr: member(1).Addr}, // last, so that the failures need no witnesses
+	} {
+		time.Sleep(time.Second)
+		n.core.Step(time.Now(), input)
+	}
+}
+
 func TestPingsAreRepeatedOnlyOnALossyNetwork(t *testing.T) {
 	const usual = 2
 	for name, c := range map[string]struct {
@@ -25,6 +44,10 @@ func TestPingsAreRepeatedOnlyOnALossyNetwork(t *testing.T) {
 		"more loss":               {func(n *network) { n.losePings("n3", 2); n.losePings("n4", 2) }, 7},
 		"heavy loss":              {func(n *network) { n.losePings("n3", 100) }, 1 + mostRepeats},
 		"the subject loses pings": {func(n *network) { n.losePings("n2", 9) }, usual},
+		"the subject is on probation": {func(n *network) {
+			n.putOnProbation()
+			n.losePings("n3", 100)
+		}, usual},
 		"the loss has ended": {func(n *network) {
 			n.losePings("n3", 9)
 			for range countedProbes {
