@@ -153,8 +153,10 @@ func TestFacingMembers(t *testing.T) {
 	const host = "mgmt 10.8.0.2 default, data 10.9.0.2, "
 	const onData, onMgmt = "10.9.0.1 10.9.0.2, ", "10.8.0.3 10.8.0.2, "
 	for text, want := range map[string]string{
-		"seed " + onData + "member " + onData:                      "10.9.0.2",
-		"seed " + onData + "member " + onData + "member " + onMgmt: "10.9.0.2",
+		"seed " + onData + "member " + onData:                                         "10.9.0.2",
+		"seed " + onData + "member " + onData + "member " + onMgmt:                    "10.9.0.2",
+		"seed " + onData + "seed " + onMgmt + "member " + onData:                      "10.9.0.2",
+		"seed " + onData + "seed " + onMgmt + "member " + onData + "member " + onMgmt: "",
 		"member " + onData:                                 "10.9.0.2",
 		"member " + onData + "member " + onMgmt:            "",
 		"seed " + onMgmt + "member " + onData:              "",
