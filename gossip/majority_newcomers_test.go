@@ -47,3 +47,20 @@ func TestMajorityIgnoresNewcomersThatCrashed(t *testing.T) {
 		}
 	})
 }
+
+// force-leave warns unless the node has a majority.
+func TestHalfOfAYoungClusterHasNoMajorityAfterARestart(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 4, 3*time.Second)
+		r.cut(2, 3)
+		time.Sleep(40 * time.Second)
+		r.stop(0)
+		r.run(0)
+		for _, wait := range []time.Duration{40 * time.Second, time.Minute} {
+			time.Sleep(wait)
+			if view := r.all[0].View(); view.Count(membership.Failed) != 2 || view.HasMajority() {
+				t.Errorf("HasMajority is %v with %d of 4 members failed", view.HasMajority(), view.Count(membership.Failed))
+			}
+		}
+	})
+}
