@@ -246,3 +246,21 @@ func TestHistogram(t *testing.T) {
 		}
 	}
 }
+
+func TestRetestOfALossyLink(t *testing.T) {
+	for name, c := range map[string]struct {
+		echoes []time.Duration
+		lossy  bool
+	}{
+		"a clean first round":        {trips(Rounds[0], fast), false},
+		"two clean rounds":           {trips(Rounds[0]+Rounds[1], fast), false},
+		"a slow link without loss":   {trips(Rounds[0], 2*slow), false},
+		"a silent link is not lossy": {trips(Rounds[0], Lost), false},
+		"a loss in the first round":  {append(trips(Rounds[0]-1, fast), Lost), true},
+		"a quarter is lost":          {trips(Rounds[0], fast, fast, fast, Lost), true},
+	} {
+		if got := StillLossy(c.echoes); got != c.lossy {
+			t.Errorf("%s: StillLossy is %v", name, got)
+		}
+	}
+}

@@ -45,6 +45,7 @@ type network struct {
 	tcp     string        // "answers", "stalled", "refuses", or "" for silence
 	refuses bool          // its host refuses pings
 	closed  bool          // it has just closed the ring's connection
+	health  int           // this node's local health score, where 0 is best
 
 	mu   sync.Mutex
 	told []membership.Input
@@ -89,7 +90,7 @@ func (n *network) SetInbound(f func(*memberlist.Packet) *memberlist.Packet) { n.
 func (n *network) Inject(*memberlist.Packet)                                {}
 func (n *network) Refused(netip.AddrPort, time.Time) bool                   { return n.refuses }
 func (n *network) Left() bool                                               { return false }
-func (n *network) Health() int                                              { return 0 }
+func (n *network) Health() int                                              { return n.health }
 func (n *network) ConnectionClosed(string) bool                             { return n.closed }
 func (n *network) Heard(membership.Target, peers.Answer)                    {}
 func (n *network) Go(f func(context.Context)) bool                          { go f(n.ctx); return true }
@@ -185,6 +186,23 @@ func TestRoutineProbe(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			if accused, routed := told[membership.Accused](n), n.prober.Via("n2") == "n3"; accused != c.accused || routed != c.routed {
 				t.Errorf("%s: accused is %v and routed %v, want %v and %v", name, accused, routed, c.accused, c.routed)
+			}
+		})
+	}
+}
+
+// An unhealthy node may be the reason for the silence, so each point of its score adds the usual wait once more.
+func TestUnhealthyNodeAccusesLater(t *testing.T) {
+	for score := range 4 {
+		synctest.Test(t, func(t *testing.T) {
+			n := (&network{direct: lost, relayed: lost, health: score}).start(t, 4)
+			n.prober.Probe(t.Context(), member(2))
+			slowdown := time.Duration(1 + score)
+			time.Sleep(time.Until(n.began.Add(slowdown * 750 * time.Millisecond)))
+			early := told[membership.Accused](n)
+			time.Sleep(slowdown * time.Second)
+			if accused := told[membership.Accused](n); early || !accused {
+				t.Errorf("with a score of %d, accused too early: %v; accused in the end: %v", score, early, accused)
 			}
 		})
 	}
