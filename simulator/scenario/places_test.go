@@ -35,7 +35,7 @@ var (
 		{file: "scenario/step.go", function: "lasting",
 			todo: "add it to the list, or to Step.change instead if it stops or starts nodes"},
 		{file: "scenario/resolve.go", function: "occur",
-			todo: "fill in its Fault, with an existing FaultKind of plan.go or a new one"},
+			todo: "fill in its Fault: with r.link or r.partition if it affects links, or with a FaultKind of plan.go"},
 		{file: "untested.go", function: "whyUntested", helper: "cutsLinks",
 			todo:   "add it to held if it pauses or slows a node, or to cutsLinks if it cuts links",
 			exempt: []string{"Unwell"}},
@@ -123,6 +123,11 @@ func TestEveryFaultIsNamedAndPlanned(t *testing.T) {
 			planned := func(a Action) bool { return a.Step == 1 && (a.Fault == nil || a.Fault.Kind != "") }
 			if !slices.ContainsFunc(plan.Actions, planned) {
 				t.Errorf("the plan lacks it, or its FaultKind: %v", plan.Actions)
+			}
+			for _, f := range plan.Faults {
+				if (f.Kind == LinkWorse || f.Kind == PartitionFault) && f.strikes == nil {
+					t.Errorf("its kind is %s, but it selects no links: call r.link or r.partition in occur", f.Kind)
+				}
 			}
 		})
 	}
