@@ -50,14 +50,14 @@ func TestWriteReplacesOnlyItsFigure(t *testing.T) {
 
 func TestEveryPartHasItsPlace(t *testing.T) {
 	for _, p := range parts {
-		if p.name == "spread" { // only the README has it
+		if p.name == "spread" || p.name == "evidence" { // only the README has them
 			continue
 		}
 		if _, err := rewrite(t, read(t, "../../"+measurements), p.name); err != nil {
 			t.Error(err)
 		}
 	}
-	for _, name := range []string{"detection", "load", "spread"} {
+	for _, name := range []string{"evidence", "load", "spread"} {
 		if _, err := rewrite(t, read(t, "../../"+readme), name); err != nil {
 			t.Error(err)
 		}
@@ -69,13 +69,30 @@ func TestEveryPartHasItsPlace(t *testing.T) {
 
 func TestReadmeCopiesTheComparison(t *testing.T) {
 	page := read(t, "../../"+measurements)
-	_, table, _ := strings.Cut(page, "<!-- figure: detection -->")
-	want, err := evidence(table, page)
+	want, err := evidenceTables(page)
 	if err != nil || !strings.Contains(read(t, "../../"+readme), want) {
-		t.Errorf("the README lacks this table (%v); run make figures PARTS=detection:\n%s", err, want)
+		t.Errorf("the README lacks these tables (%v); run make figures PARTS=evidence:\n%s", err, want)
 	}
-	if _, err := evidence(strings.ReplaceAll(table, "A process is killed", "Renamed"), page); err == nil {
-		t.Error("a missing row was accepted")
+	for _, text := range []string{"A process is killed", "A dead zone", "### Overload"} {
+		if _, err := evidenceTables(strings.ReplaceAll(page, text, "Renamed")); err == nil {
+			t.Errorf("a page without %q was accepted", text)
+		}
+	}
+}
+
+func TestOnlyAClearWinIsBold(t *testing.T) {
+	for _, tc := range []struct{ value, other, want string }{
+		{"0.3", "2.4 to 3.3", "**0.3 s**"},
+		{"2.4 to 3.3", "0.3", "2.4 to 3.3 s"},
+		{"0.8", "0.6 to 0.9", "0.8 s"},
+		{"0.6 to 0.9", "0.8", "0.6 to 0.9 s"},
+		{"0.8", "0.8", "0.8 s"},
+		{"2.18", "not within the run", "**2.18 s**"},
+		{"not within the run", "2.18", "not within the run"},
+	} {
+		if got := headlineCell(tc.value, tc.other, " s"); got != tc.want {
+			t.Errorf("%s against %s: got %s, want %s", tc.value, tc.other, got, tc.want)
+		}
 	}
 }
 

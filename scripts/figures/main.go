@@ -28,6 +28,7 @@ var parts = []part{
 	{"steady", lastingConditions},
 	{"third", lostThird},
 	{"spread", spread},
+	{"evidence", evidence}, // it copies from the other parts, so it is last
 }
 
 func main() {

@@ -29,7 +29,7 @@ func (f figure) write(label string) error {
 		return fmt.Errorf("%s needs exactly one %s, followed by %s", f.page, begin, end)
 	}
 	paragraphs := []string{before + begin, strings.TrimSpace(f.text), label, end + after}
-	if f.page == readme && f.name != "detection" { // the README names the version once
+	if f.page == readme { // only its evidence names versions, which are those of the tables that it copies
 		paragraphs = slices.Delete(paragraphs, 2, 3)
 	}
 	return os.WriteFile(f.page, []byte(strings.Join(paragraphs, "\n\n")), 0o666)

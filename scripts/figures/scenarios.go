@@ -14,9 +14,34 @@ import (
 )
 
 func idleLoad(p programs) ([]figure, error) {
-	dir := filepath.Join(p.out, "load")
-	_, err := p.output("heartbeat", "simulate", "load", "--nodes", "10,30,100,1000", "--faults", "none", "--out", dir)
+	plain, err := p.loadCurve("load")
 	if err != nil {
+		return nil, err
+	}
+	encrypted, err := p.loadCurve("load-encrypted", "--set", "encryption=true")
+	if err != nil {
+		return nil, err
+	}
+	all := header(0, "Nodes", "Packets per second", "Bytes per second, with headers", "The same with a key",
+		"Packets of all-to-all heartbeats")
+	excerpt := all
+	for i, point := range plain.Points {
+		withKey := encrypted.Points[i]
+		line := fmt.Sprintf("| %d | %.2f | %.0f | %.0f | %.1f |\n", point.Nodes, point.UDP.PacketsOut+point.TCP.PacketsOut,
+			wireBytes(point.UDP, point.TCP), wireBytes(withKey.UDP, withKey.TCP), point.AllToAll)
+		all += line
+		if point.Nodes <= 100 { // the sizes of the README's command
+			excerpt += line
+		}
+	}
+	return []figure{{measurements, "load", all}, {readme, "load", excerpt}}, nil
+}
+
+// loadCurve measures idle clusters, and leaves the results in the directory with that name.
+func (p programs) loadCurve(name string, flags ...string) (*result.LoadCurve, error) {
+	dir := filepath.Join(p.out, name)
+	args := []string{"simulate", "load", "--nodes", "10,30,100,1000", "--faults", "none", "--out", dir}
+	if _, err := p.output("heartbeat", append(args, flags...)...); err != nil {
 		return nil, err
 	}
 	data, err := os.ReadFile(filepath.Join(dir, "load.json"))
@@ -30,17 +55,7 @@ func idleLoad(p programs) ([]figure, error) {
 	if curve.Partial {
 		return nil, errors.New("simulate load was interrupted: run this part again")
 	}
-	all := header(0, "Nodes", "Packets per second", "Bytes per second, with headers", "Packets of all-to-all heartbeats")
-	excerpt := all
-	for _, point := range curve.Points {
-		line := fmt.Sprintf("| %d | %.2f | %.0f | %.1f |\n",
-			point.Nodes, point.UDP.PacketsOut+point.TCP.PacketsOut, wireBytes(point.UDP, point.TCP), point.AllToAll)
-		all += line
-		if point.Nodes <= 100 { // the sizes of the README's command
-			excerpt += line
-		}
-	}
-	return []figure{{measurements, "load", all}, {readme, "load", excerpt}}, nil
+	return &curve, nil
 }
 
 // wireBytes is the number of bytes that a node sends per second, with headers.
