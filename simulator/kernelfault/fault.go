@@ -27,6 +27,7 @@
 // owner clears it away within a second or so. The set's comment says what the
 // fault is, so that [List] can read all from the kernel, whoever owns it.
 // A fault that is limited to ports has them in a second set, such as f1-ports.
+// With [Config.Count], its packets first visit the chain count, which has a counter.
 //
 // A [Table.Change] is one netlink transaction: the sets of new faults, all rules
 // anew, and the removal of the sets that are no longer needed. It takes about

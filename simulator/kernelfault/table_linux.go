@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/google/nftables/expr"
 	"github.com/rs/zerolog"
 	"golang.org/x/sys/unix"
 )
@@ -29,9 +30,10 @@ const (
 // Table is the faults of one owner in one network namespace. It is safe for
 // concurrent use.
 type Table struct {
-	log  zerolog.Logger
-	name string
-	ns   int // a file descriptor of our own
+	log    zerolog.Logger
+	name   string
+	ns     int  // a file descriptor of our own
+	counts bool // it has chainCount
 
 	mu     sync.Mutex // guards all below; held during a transaction
 	conn   *conn      // nil after a failure, until the next use
@@ -60,6 +62,7 @@ func Open(cfg Config) (*Table, error) {
 		log:    cfg.Log,
 		name:   tablePrefix + hex.EncodeToString(id[:]),
 		ns:     ns,
+		counts: cfg.Count && probe(ns, v4, &expr.Counter{}) == nil,
 		faults: make(map[string]*standing),
 		stop:   make(chan struct{}),
 	}
@@ -90,7 +93,7 @@ func (t *Table) open() error {
 	}
 	b := newBatch(t.name)
 	t.shaper, t.flat = openShaper(t.ns)
-	b.addSkeleton(v4, t.divert())
+	b.addSkeleton(v4, t.divert(), t.counts)
 	b.addSet(v4, leaseSet, keyTypeInteger, 4, "")
 	t.renew(b)
 	if err := t.commit(b); err != nil {
@@ -202,7 +205,7 @@ func (t *Table) plan(next map[string]*standing, faults []*standing) (*batch, boo
 	b := newBatch(t.name)
 	ipv6 := t.ipv6
 	if !ipv6 && slices.ContainsFunc(faults, func(s *standing) bool { return s.family() == v6 }) {
-		b.addSkeleton(v6, t.divert())
+		b.addSkeleton(v6, t.divert(), t.counts)
 		ipv6 = true
 	}
 	for _, s := range faults {
@@ -211,9 +214,9 @@ func (t *Table) plan(next map[string]*standing, faults []*standing) (*batch, boo
 			b.addPorts(s)
 		}
 	}
-	b.addFaults(v4, faults)
+	b.addFaults(v4, faults, t.counts)
 	if ipv6 {
-		b.addFaults(v6, faults)
+		b.addFaults(v6, faults, t.counts)
 	}
 	for id, s := range t.faults {
 		if next[id] == s {

@@ -27,6 +27,9 @@ func (t *Table) Active() []Active { return nil }
 // Dropped returns 0.
 func (t *Table) Dropped() uint64 { return 0 }
 
+// Packets fails with an *UnsupportedError.
+func (t *Table) Packets() (uint64, error) { return 0, unsupported() }
+
 // Close does nothing.
 func (t *Table) Close() error { return nil }
 

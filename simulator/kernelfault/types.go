@@ -16,6 +16,8 @@ type Config struct {
 	// lease that could not be renewed, packets dropped because too many were
 	// held.
 	Log zerolog.Logger
+	// Count enables Table.Packets, if the kernel has counters.
+	Count bool
 }
 
 // Active is a fault that has not ended, and how long it still lasts.

@@ -123,6 +123,9 @@ func (e Effect) check() []error {
 	return errs
 }
 
+// OnlyDuplicates reports whether the effect leaves received packets alone, and changes only those that are sent.
+func (e Effect) OnlyDuplicates() bool { return e.Duplicate > 0 && e == Effect{Duplicate: e.Duplicate} }
+
 // shapes tells whether packets must be held for the effect.
 func (e Effect) shapes() bool { return e.Delay > 0 || e.Rate > 0 }
 
