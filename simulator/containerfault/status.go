@@ -17,13 +17,17 @@ func (h *Host) List(ctx context.Context) (list []*Partition, err error) {
 	if err != nil {
 		return nil, err
 	}
+	project := h.project
+	if choice := h.projectChoice(nil, nil); choice.inOwnProject() {
+		project = docker.ProjectOf(h.self.Config.Labels)
+	}
 	for _, helper := range helpers {
 		p := new(Partition)
 		if err := json.Unmarshal([]byte(helper.Labels[partitionLabel]), p); err != nil {
 			return nil, fmt.Errorf("the container %.12s has an invalid label %s: %w; remove it", helper.ID, partitionLabel, err)
 		}
 		listed := slices.ContainsFunc(list, func(other *Partition) bool { return other.ID == p.ID })
-		if !listed && (h.project == "" || h.project == p.Project) {
+		if !listed && (project == "" || project == p.Project) {
 			list = append(list, p)
 		}
 	}
