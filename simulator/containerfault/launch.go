@@ -31,9 +31,9 @@ func (p *Partition) helperName(i int) string { return fmt.Sprintf("heartbeat-fau
 // helper is the connection to a helper container.
 type helper struct {
 	conn    io.ReadWriteCloser
-	replies chan string   // the lines of its output, except for drop reports
+	replies chan string   // the lines of its output, except for reports
 	done    chan struct{} // closed at the end of its output
-	dropped atomic.Uint64
+	latest  atomic.Pointer[report]
 }
 
 // attach connects to a helper container.
@@ -52,8 +52,8 @@ func (h *helper) read() {
 	defer close(h.replies)
 	defer h.detach()
 	for output := bufio.NewScanner(h.conn); output.Scan(); {
-		if dropped := parseDropReport(output.Bytes()); dropped > 0 {
-			h.dropped.Store(dropped)
+		if r := parseReport(output.Bytes()); r != nil {
+			h.latest.Store(r)
 			continue
 		}
 		select {
@@ -63,16 +63,14 @@ func (h *helper) read() {
 	}
 }
 
-// parseDropReport returns 0 for any other line.
-func parseDropReport(line []byte) uint64 {
-	var report dropReport
-	_ = json.Unmarshal(line, &report)
-	return report.Dropped
-}
-
 // startHelper starts a container in the network namespace of target i. The result may need to be detached even after
 // an error.
 func (h *Host) startHelper(ctx context.Context, p *Partition, i int, name string) (*helper, error) {
+	return h.launch(ctx, p, name, docker.HostConfig{NetworkMode: "container:" + p.Targets[i].ID, CapAdd: []string{"NET_ADMIN"}})
+}
+
+// launch starts a helper with the given network and capabilities, and no other rights.
+func (h *Host) launch(ctx context.Context, p *Partition, name string, rights docker.HostConfig) (*helper, error) {
 	record, err := json.Marshal(p)
 	if err != nil {
 		return nil, err
@@ -83,8 +81,8 @@ func (h *Host) startHelper(ctx context.Context, p *Partition, i int, name string
 	}
 	cfg.Healthcheck.Test = []string{"NONE"}
 	id, err := h.docker.Create(ctx, name, cfg, docker.HostConfig{
-		NetworkMode: "container:" + p.Targets[i].ID, AutoRemove: true, ReadonlyRootfs: true,
-		CapDrop: []string{"ALL"}, CapAdd: []string{"NET_ADMIN"}, SecurityOpt: []string{"no-new-privileges"},
+		NetworkMode: rights.NetworkMode, AutoRemove: true, ReadonlyRootfs: true,
+		CapDrop: []string{"ALL"}, CapAdd: rights.CapAdd, SecurityOpt: []string{"no-new-privileges"},
 	}, nil)
 	if err != nil {
 		return nil, err
@@ -96,28 +94,45 @@ func (h *Host) startHelper(ctx context.Context, p *Partition, i int, name string
 	return attached, h.docker.Start(ctx, id)
 }
 
-// stopHelper removes the helper of target i, and takes its count of dropped packets. It succeeds only if the helper has
-// removed its rules.
+// stopHelper removes the helper of target i, and takes its counts. It succeeds only if the helper has removed its rules.
 func (h *Host) stopHelper(ctx context.Context, p *Partition, i int) error {
 	s := &p.sides[i]
-	if s.helper == nil && p.delays() {
-		s.helper, _ = h.attach(ctx, p.helperName(i)) // to another process's helper, which may be gone
-	}
 	err := h.docker.Stop(ctx, p.helperName(i))
 	if s.helper == nil {
 		return err
 	}
-	if p.delays() {
+	if s.applied {
 		select {
 		case <-s.helper.done:
 		case <-time.After(2 * time.Second): // it could not be stopped, so its last report must do
 		}
+		last := s.helper.latest.Load()
+		s.tally.add(tallyOf(last))
+		if last != nil && last.Packets != nil && !last.Final { // the exit code is no proof: Podman reports 0 after a kill
+			s.tally.incomplete = true
+			err = cmp.Or(err, errors.New("the helper did not confirm the end of its faults"))
+		}
 	}
 	s.helper.detach()
-	s.dropped += s.helper.dropped.Load()
 	s.helper = nil
 	return err
 }
+
+// adopt attaches to the helpers of a partition from List, to receive their last reports.
+func (h *Host) adopt(ctx context.Context, p *Partition) {
+	p.sides = make([]side, len(p.Targets))
+	_ = p.each(func(i int) error {
+		attached, err := h.attach(ctx, p.helperName(i)) // it may be gone
+		restarted := p.Targets[i].Late > 0              // only the waiting command has the counts of earlier helpers
+		p.sides[i] = side{helper: attached, applied: true, tally: tally{incomplete: err != nil || restarted}}
+		return nil
+	})
+	if p.hostGroup() >= 0 {
+		_ = h.docker.Remove(ctx, p.hostHelperName()) // it is left only if the command was killed before starting it
+	}
+}
+
+var errHelperFailed = errors.New("the helper failed")
 
 // send waits until the helper has carried out an order, and returns the addresses of its namespace.
 func (h *helper) send(ctx context.Context, o order) (addresses []netip.Addr, err error) {
@@ -130,9 +145,14 @@ func (h *helper) send(ctx context.Context, o order) (addresses []netip.Addr, err
 		return nil, fmt.Errorf("the helper did not respond: %w", cmp.Or(context.Cause(ctx), err, io.EOF))
 	}
 	if json.Unmarshal([]byte(reply), &addresses) != nil {
-		return nil, fmt.Errorf("the helper failed: %s", reply)
+		return nil, fmt.Errorf("%w: %s", errHelperFailed, reply)
 	}
 	return addresses, nil
+}
+
+// keepAlive keeps a proxy from closing the connection as idle. The helpers of every release skip white space.
+func (h *helper) keepAlive() {
+	_, _ = io.WriteString(h.conn, "\n") // if the helper has exited, the next poll reports that
 }
 
 func (h *helper) detach() {

@@ -48,7 +48,6 @@ func (w *watcher) track(seen []observation, at time.Time) {
 // restore gives each running target a helper, and each helper the current addresses of its peers.
 func (w *watcher) restore(ctx context.Context, seen []observation) error {
 	h, p := w.host, w.p
-	_ = p.each(func(i int) error { return p.updatePeers(ctx, i) }) // a failure is repeated, and counted, below
 	errs := make([]error, len(p.sides))
 	_ = p.each(func(i int) error {
 		s := &p.sides[i]

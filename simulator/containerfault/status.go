@@ -46,6 +46,8 @@ type Status struct {
 	Escaped []string `json:"escaped,omitempty"`
 	// Overflow is what Partition.Dropped would be now, if the engine's logging driver can be read.
 	Overflow uint64 `json:"dropped,omitempty"`
+	// Counts is the same for Partition.Counts.
+	Counts []Count `json:"counts"`
 }
 
 // Check compares a partition with its containers.
@@ -55,17 +57,23 @@ func (h *Host) Check(ctx context.Context, p *Partition) (Status, error) {
 	if err != nil {
 		return s, err
 	}
+	tallies := make([]tally, len(seen))
 	for i, o := range seen {
 		t := p.Targets[i]
 		s.Remaining = max(s.Remaining, time.Until(o.helper.State.StartedAt.Add(p.TTL-t.Late)))
 		if problem := p.problem(t, o); problem != "" {
 			s.Problems = append(s.Problems, problem)
 		}
-		if p.delays() && o.helper.Up() {
-			line, _ := h.docker.LastLine(ctx, o.helper.ID) // Heal has the count in any case
-			s.Overflow += parseDropReport(line)
+		var line []byte
+		if o.helper.Up() {
+			line, _ = h.docker.LastLine(ctx, o.helper.ID) // Heal has the counts in any case
+		}
+		tallies[i] = tallyOf(parseReport(line))
+		if t.Late > 0 { // only the waiting command has the counts of earlier helpers
+			tallies[i].incomplete = true
 		}
 	}
+	s.Counts, s.Overflow = p.counts(func(i int) tally { return tallies[i] })
 	others, err := h.outsiders(ctx, p)
 	for _, other := range others {
 		if other.Up() {

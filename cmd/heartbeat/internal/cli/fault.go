@@ -109,7 +109,8 @@ func (a *app) listFaults(c *cli.Context) error {
 		owned, err = kernelfault.List(fd)
 		return cannotFault(err)
 	})
-	format, partitioned := c.String("format"), hasPartitions(c)
+	format := c.String("format")
+	partitioned, known := a.hasPartitions(c)
 	hasFaults := slices.ContainsFunc(owned, func(o kernelfault.Owned) bool { return len(o.Faults) > 0 })
 	if partitioned && !hasFaults && format == formatTable {
 		if err != nil {
@@ -139,10 +140,13 @@ func (a *app) listFaults(c *cli.Context) error {
 			t.add(plain(clean(f.ID)), plain(peerList(f.Peers)), plain(effectText(f.Fault)), plain(timeLeft(f.Remaining)), plain(owner))
 		}
 	}
-	if len(t.rows) == 0 {
-		return a.print("no faults\n")
+	switch {
+	case len(t.rows) > 0:
+		return a.print(t.String())
+	case !known:
+		return a.print("this host has no fault of its own; its containers were not checked\n")
 	}
-	return a.print(t.String())
+	return a.print("no faults\n")
 }
 
 func (a *app) faultClearCommand() *cli.Command {
@@ -160,7 +164,7 @@ func (a *app) clearFaults(c *cli.Context) error {
 	if c.Bool("containers") || c.Args().Present() {
 		return a.clearPartitions(c)
 	}
-	partitioned := hasPartitions(c)
+	partitioned, _ := a.hasPartitions(c)
 	var healing error
 	if partitioned {
 		healing = a.clearPartitions(c)

@@ -38,10 +38,7 @@ func (a *app) partitionDuring(ctx context.Context, host *containerfault.Host, p 
 	if expired := !time.Now().Before(p.Ends); broken == nil && expired && !timed {
 		broken = fmt.Errorf("the partition ended before the command, at its limit of %v: set a longer one with --for", commandLimit)
 	}
-	healing := a.heal(ctx, host, p)
-	if healing == nil {
-		fmt.Fprintln(a.stderr, "healed "+groupsText(p))
-	}
+	healing := a.heal(ctx, host, p, a.stderr)
 	if broken != nil && running.Err() == nil {
 		a.note("%s; the command is still running", clean(broken.Error()))
 	}

@@ -5,9 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"runtime"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -18,13 +16,15 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// boxImage imports an image with busybox and heartbeat, for both the containers and their helpers.
-func boxImage(t *testing.T) string {
-	need(t, exec.Command("docker", "info").Run() == nil, "a Docker engine that this user may use")
+// boxImage imports an image with busybox and a heartbeat binary, for both the containers and their helpers. env can
+// select an engine.
+func boxImage(t *testing.T, name, binary string, env ...string) string {
+	p, image := &project{t: t, root: t.TempDir(), env: env}, fmt.Sprint("heartbeat-", name, "-", os.Getpid())
+	_, err := p.run(time.Minute, "docker", "info")
+	need(t, err == nil, "a Docker engine that this user may use")
 	need(t, os.Getuid() == 0, "root")
-	p, image := &project{t: t, root: t.TempDir()}, fmt.Sprint("heartbeat-box-", os.Getpid())
 	p.must(2*time.Minute, "sh", "-c", `cp "$0" . && cp "$1" heartbeat &&
-		tar -ch . $(ldd "$0" | grep -o '/[^ ]*') | docker import - "$2"`, testtier.NeedProgram(t, "busybox"), program, image)
+		tar -ch . $(ldd "$0" | grep -o '/[^ ]*') | docker import - "$2"`, testtier.NeedProgram(t, "busybox"), binary, image)
 	t.Cleanup(func() { p.must(time.Minute, "docker", "rmi", image) })
 	return image
 }
@@ -34,10 +34,11 @@ func boxImage(t *testing.T) string {
 type boxes struct {
 	project
 	image string
+	proc  string // where the engine's processes are
 }
 
 func newBoxes(t *testing.T, image, name string) *boxes {
-	b := &boxes{project{t: t, name: image + "-" + name, root: t.TempDir()}, image}
+	b := &boxes{project{t: t, name: image + "-" + name, root: t.TempDir()}, image, "/proc"}
 	b.env = []string{"COMPOSE_PROJECT_NAME=" + b.name}
 	t.Cleanup(func() {
 		label := "label=com.docker.compose.project=" + b.name
@@ -100,8 +101,13 @@ func (b *boxes) start(service, network string) string {
 }
 
 func (b *boxes) namespace(container string) (netns.NsHandle, error) {
-	pid, _ := strconv.Atoi(b.docker("inspect", "-f", "{{.State.Pid}}", container))
-	return netns.GetFromPid(pid)
+	return netns.GetFromPath(b.proc + "/" + b.docker("inspect", "-f", "{{.State.Pid}}", container) + "/ns/net")
+}
+
+func (b *boxes) engineSocket() string {
+	socket, isLocal := strings.CutPrefix(b.docker("context", "inspect", "-f", "{{.Endpoints.docker.Host}}"), "unix://")
+	need(b.t, isLocal, "a Docker engine at a Unix socket")
+	return socket
 }
 
 // inside calls f in a container's network namespace. Sockets that f opens stay there.
@@ -111,6 +117,12 @@ func (b *boxes) inside(container string, f func() error) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
+	inNetwork(b.t, ns, f)
+}
+
+// inNetwork calls f in a network namespace, and closes its handle.
+func inNetwork(t *testing.T, ns netns.NsHandle, f func() error) {
+	t.Helper()
 	defer ns.Close()
 	result := make(chan error)
 	go func() {
@@ -122,7 +134,7 @@ func (b *boxes) inside(container string, f func() error) {
 		result <- f()
 	}()
 	if err := <-result; err != nil {
-		b.t.Fatal(err)
+		t.Fatal(err)
 	}
 }
 

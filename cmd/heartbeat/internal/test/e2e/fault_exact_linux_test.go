@@ -27,10 +27,11 @@ import (
 func TestPartitionIsExact(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
-	image := boxImage(t)
+	image := boxImage(t, "box", program)
 	for name, test := range map[string]func(*testing.T, *boxes){
 		"states": testContainerStates, "project": testProjectChoice, "delay": testDelayAndItsLimit,
 		"ports": testPorts, "restarts": testSurvivingRestarts, "tcp": testEngineOverTCP,
+		"counts": testCounts, "vip": testVirtualIP,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -244,7 +245,18 @@ func testSurvivingRestarts(t *testing.T, b *boxes) {
 	appSocket.exchanges(otherSocket, 5)
 	b.socket(heir, network, 0).exchanges(dbSocket, 5)
 	wantIn(t, b.must(time.Minute, program, "fault", "list", "--containers"), "active, but misses "+heir)
-	fault.heal()
+	// Each of three senders has lost five packets to db, and db five to each. Those to app were counted after its restart.
+	wantIn(t, fault.heal(), "dropped 15 packets to db, and 15 to app,looping,other\n")
+
+	t.Log("a count survives the restart of its container")
+	fault = b.partition("db app --survive-restarts --for 5m")
+	dbSocket.delivers(appSocket, 0)
+	b.docker("restart", app)
+	restored(fault, app, 1)
+	appSocket = b.socket(app, network, 0)
+	dbSocket.delivers(appSocket, 0)
+	b.prints("and at least 5 to app", 0, program, "fault", "list", "--containers")
+	wantIn(t, fault.heal(), "dropped 0 packets to db, and 10 to app\n")
 
 	t.Log("the kernel ends restored rules at the original time, after the command and the helpers are killed")
 	const ttl = 15 * time.Second
@@ -266,11 +278,10 @@ func testSurvivingRestarts(t *testing.T, b *boxes) {
 func testEngineOverTCP(t *testing.T, b *boxes) {
 	network := b.network("")
 	a, c := b.socket(b.start("a", network), network, 0), b.socket(b.start("c", network), network, 0)
-	engine, isLocal := strings.CutPrefix(b.docker("context", "inspect", "-f", "{{.Endpoints.docker.Host}}"), "unix://")
-	need(t, isLocal, "a Docker engine at a Unix socket")
+	engine := b.engineSocket()
 	certificates, serverTLS := engineCertificates(t)
 	strangers, _ := engineCertificates(t)
-	plain, secure := proxyEngine(t, engine, nil), proxyEngine(t, engine, serverTLS)
+	plain, secure := proxyEngine(t, engine, nil, time.Hour), proxyEngine(t, engine, serverTLS, time.Hour)
 	with := func(env ...string) *boxes {
 		remote := *b
 		remote.env = append(env, b.env...)
@@ -296,8 +307,9 @@ func testEngineOverTCP(t *testing.T, b *boxes) {
 	a.exchanges(c, 5)
 }
 
-// proxyEngine forwards a port on loopback to the engine's socket, and returns its DOCKER_HOST.
-func proxyEngine(t *testing.T, socket string, cfg *tls.Config) string {
+// proxyEngine forwards a port on loopback to the engine's socket, and returns its DOCKER_HOST. It closes an attached
+// connection on which the client has sent nothing for idleTimeout.
+func proxyEngine(t *testing.T, socket string, cfg *tls.Config, idleTimeout time.Duration) string {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -314,7 +326,7 @@ func proxyEngine(t *testing.T, socket string, cfg *tls.Config) string {
 		}
 		go func() {
 			defer engine.Close()
-			_, _ = io.Copy(engine, client)
+			_, _ = io.Copy(engine, &idleReader{Conn: client, timeout: idleTimeout})
 		}()
 		_, _ = io.Copy(client, engine)
 	}
@@ -324,6 +336,22 @@ func proxyEngine(t *testing.T, socket string, cfg *tls.Config) string {
 		}
 	}()
 	return "DOCKER_HOST=tcp://" + ln.Addr().String()
+}
+
+// idleReader has a timeout from the first order that starts a fault, because a busy engine may take long before that.
+type idleReader struct {
+	net.Conn
+	timeout time.Duration
+	armed   bool
+}
+
+func (r *idleReader) Read(p []byte) (int, error) {
+	if r.armed {
+		_ = r.SetReadDeadline(time.Now().Add(r.timeout))
+	}
+	n, err := r.Conn.Read(p)
+	r.armed = r.armed || strings.Contains(string(p[:n]), `"Step":"apply"`)
+	return n, err
 }
 
 // engineCertificates returns a directory for DOCKER_CERT_PATH, and the settings of a server that requires it. One

@@ -13,6 +13,17 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
+// redisImage imports an image made of this host's Redis. env can select an engine.
+func redisImage(t *testing.T, env ...string) string {
+	image := fmt.Sprint("heartbeat-redis-", os.Getpid())
+	builder := &project{t: t, root: t.TempDir(), env: env}
+	builder.must(time.Minute, "sh", "-ec", `mkdir bin tmp; cp "$1" "$2" bin; cp "$3" bin/sh
+		tar -ch . $(ldd bin/* | grep -o '[[:space:]]/[^ ]*' | sort -u) | docker import --change 'ENV PATH=/bin' - "$0"`,
+		image, testtier.NeedProgram(t, "redis-server"), testtier.NeedProgram(t, "redis-cli"), testtier.NeedProgram(t, "busybox"))
+	t.Cleanup(func() { builder.must(time.Minute, "docker", "rmi", image) })
+	return image
+}
+
 // TestSentinelRecipe runs the recipe of docs/simulate/compose.md as printed, with an image made of this host's Redis.
 func TestSentinelRecipe(t *testing.T) {
 	testtier.System(t)
@@ -26,13 +37,7 @@ func TestSentinelRecipe(t *testing.T) {
 	if len(blocks) != 2 {
 		t.Fatalf("the recipe has %d blocks", len(blocks))
 	}
-	image := fmt.Sprint("heartbeat-redis-", os.Getpid())
-	builder := &project{t: t, root: t.TempDir()}
-	builder.must(time.Minute, "sh", "-ec", `mkdir bin tmp; cp "$1" "$2" bin; cp "$3" bin/sh
-		tar -ch . $(ldd bin/* | grep -o '[[:space:]]/[^ ]*' | sort -u) | docker import --change 'ENV PATH=/bin' - "$0"`,
-		image, testtier.NeedProgram(t, "redis-server"), testtier.NeedProgram(t, "redis-cli"), testtier.NeedProgram(t, "busybox"))
-	t.Cleanup(func() { builder.must(time.Minute, "docker", "rmi", image) })
-
+	image := redisImage(t)
 	for name, setting := range map[string]string{"patient": "", "hasty": "500"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
