@@ -72,7 +72,7 @@ func (a *app) parse(words []string) (*invocation, error) {
 			fallthrough
 		case len(word) < 2 || word[0] != '-':
 			if err := a.parseWord(inv, word); err != nil {
-				return nil, err
+				return nil, cmp.Or(inv.showVerbError(word, words), err)
 			}
 		default:
 			used, err := a.parseFlag(inv, word, words)

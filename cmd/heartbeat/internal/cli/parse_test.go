@@ -78,6 +78,12 @@ func TestUsageErrors(t *testing.T) {
 		"events -f":                           `heartbeat events has no flag -f: it always runs until Ctrl-C`,
 		"monitor --follow":                    `heartbeat monitor has no flag --follow: it always runs until Ctrl-C`,
 		"nodes":                               "\"nodes\" is not a command: `heartbeat members` lists the members",
+		"get events":                          "\"get\" is not a command: `heartbeat events` prints the cluster's changes",
+		"list services":                       "`heartbeat services` lists the services",
+		"get pods":                            "`heartbeat members` lists the members",
+		"members -l role=web":                 `has no flag -l: filter with --tag KEY=PATTERN, or show more columns with --format wide`,
+		"services -l role=web":                `has no flag -l: filter with --tag KEY=PATTERN`,
+		"events --selector role=web":          `has no flag --selector: filter with --tag KEY=PATTERN`,
 		"logs":                                "`heartbeat monitor` follows the agent's log",
 		"ls":                                  "`heartbeat members` lists the members",
 		"list":                                "`heartbeat members` lists the members",
@@ -310,7 +316,7 @@ func TestHabitsLeadSomewhere(t *testing.T) {
 			t.Errorf("%s is a verb", typed)
 		}
 	}
-	hints := slices.Collect(maps.Values(suggestions))
+	hints := slices.AppendSeq(slices.Collect(maps.Values(suggestions)), maps.Values(nounSuggestions))
 	for _, table := range slices.AppendSeq(slices.Collect(maps.Values(wordSuggestions)), maps.Values(flagSuggestions)) {
 		hints = slices.AppendSeq(hints, maps.Values(table))
 	}

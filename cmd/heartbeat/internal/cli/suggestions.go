@@ -15,6 +15,7 @@ const (
 		"`heartbeat simulate run halves` simulates a partition, and `heartbeat partitions` detects one"
 	onePoolHint = "a cluster is one gossip pool, so omit the flag"
 	followsHint = "it always runs until Ctrl-C, so omit the flag"
+	tagHint     = "filter with --tag KEY=PATTERN"
 	groupsHint  = "the groups are arguments, as in `heartbeat fault partition n1,n2 n3 --for 30s`"
 )
 
@@ -57,6 +58,27 @@ var suggestions = byWord(map[string]string{
 	"validate":                         "`heartbeat config check FILE` validates a configuration",
 	"debug":                            "`heartbeat doctor --bundle FILE` writes a bug report",
 	"query exec kv acl":                "heartbeat has no equivalent; `heartbeat help` lists its commands",
+})
+
+// showVerbs are unknown commands whose next word says what to show, as in kubectl's `get events`.
+var showVerbs = []string{"get", "list", "ls", "show", "describe", "inspect"}
+
+// nounSuggestions are for the word after one of showVerbs.
+var nounSuggestions = byWord(map[string]string{
+	"members nodes":                    listHint,
+	"events event":                     "`heartbeat events` prints the cluster's changes",
+	"logs log":                         suggestions["logs"],
+	"services service svc":             "`heartbeat services` lists the services",
+	"leads lead leader leaders leases": suggestions["leader"],
+	"sessions session":                 "`heartbeat sessions list` lists the sessions",
+	"keys":                             "`heartbeat keys list` lists the keys",
+	"tags labels":                      "`heartbeat tags show` shows this node's tags",
+	"links":                            "`heartbeat links` shows the links between members",
+	"partitions":                       "`heartbeat partitions` compares the members' views",
+	"faults":                           faultsHint,
+	"scenarios":                        suggestions["scenarios"],
+	"status":                           "`heartbeat status` shows the cluster's problems",
+	"config":                           "`heartbeat config show` prints the settings",
 })
 
 var memberSuggestions = byWord(map[string]string{
@@ -148,7 +170,8 @@ var flagSuggestions = map[string]map[string]string{
 		"all A": "it lists members in all states, so omit the flag",
 		"filter role node-meta label selector s n t": "filter with --state STATE, --name PATTERN or --tag KEY=PATTERN",
 		"dead suspect left healthy":                  "use --state with alive, suspect, failed or left",
-		"v verbose l long details":                   "use --format wide",
+		"l":                                          tagHint + ", or show more columns with --format wide",
+		"v verbose long details":                     "use --format wide",
 		"q quiet names":                              "use --format names",
 		"f follow":                                   "--watch follows the changes, and --format selects the output",
 	}),
@@ -157,7 +180,8 @@ var flagSuggestions = map[string]map[string]string{
 	"force-leave": byWord(map[string]string{
 		"node name": removeHint, "all": "use --state failed, but only if all failed hosts are gone for good",
 	}),
-	"events":     {"f": followsHint},
+	"events":     byWord(map[string]string{"f": followsHint, "l label selector": tagHint}),
+	"services":   byWord(map[string]string{"l label selector": tagHint}),
 	"monitor":    byWord(map[string]string{"f follow": followsHint}),
 	"status":     byWord(map[string]string{"w watch": suggestions["gui"]}),
 	"partitions": byWord(map[string]string{"w watch": suggestions["gui"]}),

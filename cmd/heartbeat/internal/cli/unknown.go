@@ -40,6 +40,14 @@ func (inv *invocation) unknownCommand(candidates []*cli.Command, word string) er
 	return usagef(`%q is not a command: see "heartbeat --help"`, word)
 }
 
+// showVerbError returns nil unless the words begin with a verb and a noun that is a command here, as `get events` does.
+func (inv *invocation) showVerbError(verb string, rest []string) error {
+	if len(inv.path) > 0 || len(rest) == 0 || !slices.Contains(showVerbs, verb) || nounSuggestions[rest[0]] == "" {
+		return nil
+	}
+	return usagef("%q is not a command: %s", verb, nounSuggestions[rest[0]])
+}
+
 func isScenario(word string) bool {
 	if strings.ContainsAny(word, "./") {
 		return true
