@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -122,23 +123,31 @@ func TestANewEndpointWakesTheQueriesThatSignalIt(t *testing.T) {
 func TestRedirectsAndThresholds(t *testing.T) {
 	t.Parallel()
 	f := start(t)
-	target := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	// The target fails by its status. Closing a server would reset a check that is under way, with another reason.
+	var broken atomic.Bool
+	target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if broken.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
 	defer target.Close()
-	app := &httptest.Server{
-		Listener: testport.Listen(t), Config: &http.Server{Handler: http.RedirectHandler(target.URL, http.StatusFound)},
-	}
-	app.Start()
+	app := httptest.NewServer(http.RedirectHandler(target.URL, http.StatusFound))
 	defer app.Close()
+	closed := "http://" + testport.Address(t)
 	// By name, so that the redirect leads to another host.
 	url := fmt.Sprintf("http://localhost%s", app.URL[len("http://127.0.0.1"):])
-	for name, option := range map[string]string{
-		"follows": `"Method":"GET"`, "stays": `"DisableRedirects":true`, "patient": `"FailuresBeforeCritical":5`,
+	const plain, patient = `"Method":"GET"`, `"FailuresBeforeCritical":5`
+	for name, c := range map[string]struct{ url, option string }{
+		"follows": {url, plain}, "stays": {url, `"DisableRedirects":true`}, "patient": {url, patient},
+		"closed": {closed, plain}, "closed-for-long": {closed, patient},
 	} {
-		f.register(fmt.Sprintf(`{"Name":%q,"Check":{"HTTP":%q,"Interval":"300ms",%s}}`, name, url, option))
+		f.register(fmt.Sprintf(`{"Name":%q,"Check":{"HTTP":%q,"Interval":"300ms",%s}}`, name, c.url, c.option))
 	}
 	f.await("health/state/passing", "follows", "patient")
 	f.await("health/checks/stays", "302")
-	app.Close()
-	f.await("health/checks/follows", "connection refused", "!times")
-	f.await("health/checks/patient", "connection refused, 5 times")
+	broken.Store(true)
+	f.await("health/checks/follows", "http: 503", "!times")
+	f.await("health/checks/patient", "http: 503, 5 times")
+	f.await("health/checks/closed", "connection refused", "!times")
+	f.await("health/checks/closed-for-long", "connection refused, 5 times")
 }
