@@ -2,6 +2,7 @@ package transport
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 )
 
@@ -24,6 +25,22 @@ func TestCandidatesNarrowTheChoice(t *testing.T) {
 		s.read(host + c.hints)
 		if got, _ := choose(s); got.addr.String() != c.want {
 			t.Errorf("%+v: got %v", c, got.addr)
+		}
+	}
+}
+
+func TestLostAddressNamesANewLeaseThatIsNoCandidate(t *testing.T) {
+	for host, want := range map[string]string{
+		"eth0 10.9.0.22 default": "(10.9.0.2), which now has 10.9.0.22",
+		"docker0 172.17.0.1":     "(10.9.0.2)",
+	} {
+		var before situation
+		before.read("eth0 10.9.0.2 default")
+		s := situation{families: onlyIPv4, among: []netip.Addr{before.host[0].addr, netip.MustParseAddr("10.8.0.2")}}
+		s.last, _ = choose(before)
+		s.read(host)
+		if _, ok := choose(s); ok || !strings.HasSuffix(s.errGone().Error(), want) {
+			t.Errorf("%s: an address was chosen: %v; the error is %q", host, ok, s.errGone())
 		}
 	}
 }

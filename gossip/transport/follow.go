@@ -92,7 +92,7 @@ func (t *Transport) Follow() (netip.Addr, error) {
 	next, ok := choose(now)
 	switch {
 	case !ok && s.last.addr.IsValid():
-		return netip.Addr{}, fmt.Errorf("%w (%v)", ErrAddressGone, s.last.addr)
+		return netip.Addr{}, now.errGone()
 	case !ok: // even the loopback interface is down
 		next.addr = t.Loopback().Addr()
 	case t.boundInterface() != "" && next.addr != t.bound():
@@ -110,6 +110,15 @@ func (t *Transport) Follow() (netip.Addr, error) {
 		s.seen, s.seenAt = addrs, time.Now()
 	}
 	return next.addr, nil
+}
+
+// errGone also names the address that only Config.Candidates keep from replacing the lost one, as after a new lease.
+func (s situation) errGone() error {
+	s.among = nil
+	if next, ok := choose(s); ok {
+		return fmt.Errorf("%w (%v), which now has %v", ErrAddressGone, s.last.addr, next.addr)
+	}
+	return fmt.Errorf("%w (%v)", ErrAddressGone, s.last.addr)
 }
 
 // FacingMembers returns this host's address on the cluster's network, if Follow has kept one on another network, and
