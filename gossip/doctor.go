@@ -3,6 +3,7 @@ package gossip
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -34,7 +35,8 @@ func Diagnose(ctx context.Context, cfg Config, seeds []string, members []netip.A
 	}
 	candidates, err := cfg.resolveAdvertise(ctx)
 	if err != nil {
-		return []Finding{{Check: "advertise", Result: FindingProblem, Message: err.Error(), Fix: advertiseAdvice}}, ctx.Err()
+		cause := errors.Unwrap(err).Error() // without the advice
+		return []Finding{{Check: "advertise", Result: FindingProblem, Message: cause, Fix: advertiseAdvice}}, ctx.Err()
 	}
 	// A transport on a free port chooses the addresses exactly as the node's would.
 	t, err := transport.New(transport.Config{Bind: cfg.Bind, DualStack: cfg.dualStack(candidates), Candidates: candidates})

@@ -68,6 +68,7 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 			}
 		}
 	}
+	_, _ = resolveAdvertise(ctx, s, &cfg) // the first finding has the error
 	network, err := gossip.Diagnose(ctx, cfg, seeds, members)
 	if err != nil {
 		return skip("nothing can be tested: "+oneLine(err), "")

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -94,6 +95,74 @@ func TestMemberKeepsItsAddressWithoutTheLowestOfItsName(t *testing.T) {
 		atOnce(t, n2.says(0, "info", "10.9.0.2:7946"))
 		eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2"))
 	}
+}
+
+// A firewall may guard the port only for IPv4. The address is then fixed, so a new lease needs the operator.
+func TestNameWithBothFamiliesStaysOnIPv4(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	n1 := l.host("10.9.0.1/24").launch("n1")
+	h2 := l.host("10.9.0.2/24", "fd00:9::2/64")
+	n2 := h2.withHosts("10.9.0.2 me", "fd00:9::2 me").launch("n2", seed1, "NETWORK_ADVERTISE=me")
+	eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2"))
+	outsider := l.host("10.9.0.3/24", "fd00:9::3/64").launch("n3")
+	atOnce(t, outsider.says(1, "join fd00:9::2", "nothing listens there"))
+
+	h2.do("sh", "-ec", "ip address del 10.9.0.2/24 dev eth0; ip address add 10.9.0.22/24 dev eth0")
+	eventually(t, n2.says(1, "health --ready", "set network.advertise to 10.9.0.22"))
+}
+
+func TestNewLeaseOutsideOfTheNameIsReported(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	l.host("10.9.0.1/24").launch("n1")
+	h2, _ := l.twoNetworks()
+	n2 := h2.withHosts("10.8.0.2 me", "10.9.0.2 me").launch("n2", seed1, "NETWORK_ADVERTISE=me")
+	eventually(t, n2.lists("n1 10.9.0.1", "n2 10.9.0.2"))
+	h2.do("sh", "-ec", "ip address del 10.9.0.2/24 dev eth0; ip address add 10.9.0.22/24 dev eth0")
+	eventually(t, n2.says(1, "health --ready", "which now has 10.9.0.22", "set network.advertise to an IP address"))
+}
+
+// redirect makes the host's port 17946 lead to its gossip port.
+func (i island) redirect() (setting string) {
+	i.t.Helper()
+	i.do("nft", "add table ip n; add chain ip n pre { type nat hook prerouting priority -100; }; "+
+		"add rule ip n pre meta l4proto { tcp, udp } th dport 17946 redirect to :7946")
+	return "NETWORK_ADVERTISE_PORT=17946"
+}
+
+// A new node would take the default route's address, whatever its seeds are.
+func TestMemberKeepsItsAddressBesideAnAdvertisedPort(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	n1 := l.host("10.9.0.1/24").launch("n1")
+	h2 := l.host("10.9.0.2/24").addUplink()
+	n2 := h2.withHosts("10.0.2.15 me", "10.9.0.2 me").launch("n2", seed1, h2.redirect(), "NETWORK_ADVERTISE=10.9.0.2")
+	eventually(t, n2.lists("n1 10.9.0.1", "n2 10.9.0.2:17946"))
+	for range 2 {
+		n2.restartWith("NETWORK_ADVERTISE=me")
+		atOnce(t, n2.says(0, "info", "10.9.0.2:17946"))
+		eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2:17946"))
+	}
+	doctor := exec.CommandContext(t.Context(), n2.binary, "doctor", "--address", n2.api) // on the host, with its names
+	doctor.Env = n2.env
+	out, _ := doctor.CombinedOutput() // the other checks do not matter here
+	wantIn(t, string(out), "10.9.0.2:17946 is reachable")
+}
+
+// The seed's name has an address on each network, so it does not show which one the cluster uses.
+func TestNamedHostIsToldOfTheMembersNetwork(t *testing.T) {
+	testtier.System(t)
+	l := newLAN(t)
+	h2, h3 := l.twoNetworks()
+	h3.do("ip", "route", "add", "default", "via", "10.9.0.254")
+	h2.launch("n2", "NETWORK_ADVERTISE=10.8.0.2")
+	h3 = h3.withHosts("10.8.0.2 n2", "10.9.0.2 n2", "10.8.0.3 me", "10.9.0.3 me")
+	n3 := h3.launch("n3", "CLUSTER_SEEDS=n2", "NETWORK_ADVERTISE=me")
+	advised := n3.says(1, "status", "10.9.0.3, is not on the members' network; set network.advertise to 10.8.0.3")
+	eventually(t, advised)
+	n3.restartWith()
+	eventually(t, advised)
 }
 
 // The host has never had the lowest address, so the one that it has saved does not count.
