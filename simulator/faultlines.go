@@ -178,6 +178,7 @@ func fill(sc *scenario.Scenario, line *result.Fault, runs []oracle.RunResult, no
 		row.FailedBy = 0
 		if st == nil { // there is no start to count from
 			row.Unreachable.After, row.Failed.After, row.Left, row.Back = result.Times{}, result.Times{}, result.Times{}, result.Times{}
+			row.StoppedAgain = false
 		}
 		line.Rows = append(line.Rows, row)
 	}
@@ -194,6 +195,8 @@ type sideSum struct {
 	views, verdicts, listed, spared, inherited, stuck int
 	// size is the number of nodes that ViewOf stands for in one run.
 	size int
+	// Some view did not list a node again before its next stop (interrupted), or before the end (unrecovered).
+	interrupted, unrecovered bool
 }
 
 func (s *sideSum) add(side oracle.Side, repaired bool) {
@@ -213,7 +216,10 @@ func (s *sideSum) add(side oracle.Side, repaired bool) {
 	s.failedFor.addSpells(side.FailedFor)
 	s.left.add(side.Left)
 	// A node is back when the last view lists it.
-	if side.Interrupted > 0 || repaired && side.Stuck > 0 {
+	stuck := repaired && side.Stuck > 0
+	s.interrupted = s.interrupted || side.Interrupted > 0
+	s.unrecovered = s.unrecovered || stuck
+	if side.Interrupted > 0 || stuck {
 		s.back.add(oracle.Delays{Count: 1, Median: never, Max: never})
 	} else {
 		s.back.add(oracle.Delays{Count: side.Back.Count, Median: side.Back.Max, Max: side.Back.Max})
@@ -225,6 +231,7 @@ func (s *sideSum) changed() bool { return s.Unreachable.In+s.views+s.Running > 0
 func (s *sideSum) row() result.Row {
 	row := s.Row
 	row.Left, row.Back = s.left.times(), s.back.times()
+	row.StoppedAgain = s.interrupted && !s.unrecovered
 	row.Unreachable.After, row.Unreachable.For = s.unreachableAfter.times(), s.unreachableFor.times()
 	row.Failed.After, row.Failed.For = s.failedAfter.times(), s.failedFor.times()
 	for _, state := range []*result.State{&row.Unreachable, &row.Failed} {
@@ -280,7 +287,11 @@ func phrases(line *result.Fault) (texts []string) {
 		add("unreachable after %s", row.Unreachable.After)
 		add("failed after %s", row.Failed.After)
 		add("seen as left after %s", row.Left)
-		add("back after the repair: %s", row.Back)
+		if row.StoppedAgain && row.Back.Median.Never() {
+			parts = append(parts, "stopped again before it was back")
+		} else {
+			add("back after the repair: %s", row.Back)
+		}
 		parts = append(parts, fmt.Sprintf("failed in %d of %d occurrences", row.Failed.In, line.Occurrences))
 		texts = append(texts, row.ViewOf+" seen by "+row.SeenBy+": "+strings.Join(parts, ", "))
 	}

@@ -532,6 +532,7 @@ func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map
 		})
 		if s.Interrupted > 0 || s.Stuck > 0 && repaired {
 			want[len(want)-1].Back = result.Times{Count: 1, Median: never, Max: never}
+			want[len(want)-1].StoppedAgain = s.Stuck == 0 || !repaired
 		}
 	}
 	for _, row := range line.Rows {
@@ -540,7 +541,7 @@ func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map
 		got = append(got, row)
 	}
 	// Only the views of excused observers can come back without having given another figure.
-	empty := func(r result.Row) bool { return r == result.Row{Back: r.Back} }
+	empty := func(r result.Row) bool { return r == result.Row{Back: r.Back, StoppedAgain: r.StoppedAgain} }
 	if got, want = slices.DeleteFunc(got, empty), slices.DeleteFunc(want, empty); !slices.Equal(got, want) {
 		t.Errorf("%s:\n got %+v\nwant %+v", line.Fault, got, want)
 	}

@@ -38,7 +38,10 @@ func faultCells(zones zones, row *result.Row) []string {
 	case row.Failed.In == 0:
 		cells[3] = "not failed"
 	}
-	if row.Back.Count > 0 {
+	switch {
+	case row.StoppedAgain:
+		cells[4] = "stopped again"
+	case row.Back.Count > 0:
 		cells[4] = span(row.Back.Max)
 	}
 	return cells

@@ -182,7 +182,9 @@ func longestGap(measured func(*result.Result) bool, of func(result.Fault) oracle
 func slowestRecovery(r *result.Result) (slowest oracle.Number, ok bool) {
 	for _, f := range r.Faults {
 		for _, row := range f.Rows {
-			slowest, ok = max(slowest, row.Back.Max), ok || row.Back.Count > 0
+			if !row.StoppedAgain { // or the run has not measured it
+				slowest, ok = max(slowest, row.Back.Max), ok || row.Back.Count > 0
+			}
 		}
 	}
 	return slowest, ok

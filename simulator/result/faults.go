@@ -61,6 +61,9 @@ type Row struct {
 	Left Times `json:"left,omitzero"`
 	// Back is the time from the last repair until the last view listed the node again.
 	Back Times `json:"back,omitzero"`
+	// StoppedAgain means that Back is null only because a later step stopped the node first. That step, or the start
+	// after it, may well have been followed by a recovery.
+	StoppedAgain bool `json:"stopped_again,omitempty"`
 	// Running counts the verdicts on running nodes, and FalsePositives the wrong ones among them.
 	Running        int `json:"running"`
 	FalsePositives int `json:"false_positives"`
