@@ -224,7 +224,7 @@ func (r *row) relays(inc uint32) bool {
 // askForQuorum asks other members for their evidence about r if a quorum is overdue, and again shortly before a
 // verdict. A member that has r's refutation responds with that instead (rule 5).
 func (c *Core) askForQuorum(r *row, q quorumCheck) {
-	s, wait := r.suspicion, c.timeout(r)
+	s, wait := r.suspicion, c.timeout(r).length
 	if !s.stalled() && !c.isHeard(s) { // without a sign of life, the quorum is overdue much sooner
 		wait = min(wait, c.cfg.Verdicts.Patience)
 	}

@@ -81,9 +81,13 @@ func (j *journal) since(from, epoch time.Time) (entries []Entry) {
 
 func (s *slot) entry(epoch time.Time) Entry {
 	verdict, _ := s.why.(reason.Verdict)
-	return Entry{At: epoch.Add(s.at), Subject: s.subject, Kind: s.kind,
-		Incarnation: s.inc, By: s.by, Via: s.via, Note: s.why.String(), Refused: verdict.Refused,
-		NoQuorum: s.kind == EntryVerdict && len(verdict.Witnesses) == 0, Evidence: reason.Evidence(s.why)}
+	change, _ := s.why.(reason.Condition)
+	condition, _ := change.Now.(Condition)
+	return Entry{
+		At: epoch.Add(s.at), Subject: s.subject, Kind: s.kind, Incarnation: s.inc, By: s.by, Via: s.via,
+		Note: s.why.String(), Refused: verdict.Refused, NoQuorum: s.kind == EntryVerdict && len(verdict.Witnesses) == 0,
+		Evidence: reason.Evidence(s.why), Extension: string(reason.ExtensionOf(s.why)), Condition: condition,
+	}
 }
 
 // FailureEvidence returns [Entry.Evidence] of the member's latest failure, or "" if the journal no longer has that.

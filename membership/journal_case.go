@@ -21,6 +21,8 @@ type Case struct {
 	// Patience is the minimum wait from Since to a verdict. It is Verdicts.Restart if the member's host refuses
 	// packets.
 	Patience time.Duration
+	// Extension says why Patience is longer than usual, as [Entry.Extension] does.
+	Extension string
 	// Stall is the length of an earlier silence that extends Patience, or 0.
 	Stall time.Duration
 	// Majority reports whether this node may reach a verdict: it is not on the smaller side of a partition.
@@ -43,7 +45,8 @@ func (c *Core) Case(name string) (Case, bool) {
 	if c.cfg.Verdicts == nil {
 		return out, true
 	}
-	out.Patience = c.timeout(r)
+	wait := c.timeout(r)
+	out.Patience, out.Extension = wait.length, string(wait.extension)
 	if c.outageAllowance(r) > c.silenceWait(neverHeard) || r.suspicion != nil && r.past.hostUp && c.allowance(r) == c.longestStall(r) {
 		out.Stall = r.past.stall
 	}

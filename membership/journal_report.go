@@ -104,6 +104,14 @@ type Entry struct {
 	//	new_process   it came back after a restart
 	//	same_process  it came back without one
 	Evidence string
+	// Extension says why a failure was declared later than usual. It is empty otherwise.
+	//
+	//	earlier_silence  the member had recovered from a stall or an outage before
+	//	still_sending    some node still received its packets
+	//	congestion       this node was congested, or many refutations were under way
+	Extension string
+	// Condition is this node's new condition, in an entry of the kind EntryCondition.
+	Condition Condition
 }
 
 // changes maps journal entry kinds to the changes that subscribers receive.

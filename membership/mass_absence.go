@@ -291,7 +291,9 @@ func (c *Core) decideAbsent(absent []*row) (backlog bool) {
 			r.suspicion.own.presumeSilent()
 			c.setUnreachable(r, true)
 		}
-		if !unaware && a.rounds > 1 && c.now >= a.since+c.absenceTimeout(r, a, inMajority) {
+		wait := c.absenceTimeout(r, a, inMajority)
+		r.suspicion.noteExtension(wait, c.now-a.since)
+		if !unaware && a.rounds > 1 && c.now >= a.since+wait.length {
 			due = append(due, r)
 		}
 	}

@@ -145,7 +145,7 @@ func (c *Core) outageAllowance(r *row) time.Duration {
 // quorum r may not have been silent: this node may have missed an earlier refutation.
 func (c *Core) spared(r *row) {
 	v, s := c.cfg.Verdicts, r.suspicion
-	if v != nil && c.now-s.since > v.Patience && c.timeout(r) > v.Patience && (r.phase == phaseHeldBack || c.checkQuorum(r).reached()) {
+	if v != nil && c.now-s.since > v.Patience && c.timeout(r).length > v.Patience && (r.phase == phaseHeldBack || c.checkQuorum(r).reached()) {
 		c.stalled(r, s.since)
 	}
 }

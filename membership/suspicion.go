@@ -23,6 +23,8 @@ type suspicion struct {
 	heardOf  time.Duration // when any node last received a packet from it before the accusation, or neverHeard
 	hearers  []string      // at most maxHearers members that still receive its packets, in order of arrival
 	accepted acceptance
+	// extension is why it has outlasted the usual timeout. It is kept, because its cause may end before the verdict.
+	extension reason.Extension
 
 	shared  sharing   // written only in dissemination.go
 	own     ownProbes // written only in probe.go

@@ -3,6 +3,8 @@ package membership
 import (
 	"cmp"
 	"time"
+
+	"heartbeat/membership/internal/reason"
 )
 
 // This file turns evidence into deadlines (rules 6 and 7). It writes nothing.
@@ -10,34 +12,57 @@ import (
 // After congestion, a slow or stalled suspect gets half of the longest suspicion, because its probes may have been
 // postponed (capacity.yaml).
 
-// timeout is how long after suspicion.since a verdict about r must wait. Each kind of evidence has its line here.
-func (c *Core) timeout(r *row) time.Duration {
+// timeout is a wait for a verdict, with the case that selected it.
+type timeout struct {
+	length time.Duration
+	// usual is the length for a crash, a power loss or a first stall. If length is more, extension says why.
+	usual     time.Duration
+	extension reason.Extension
+}
+
+func usualTimeout(length time.Duration) timeout { return timeout{length: length, usual: length} }
+
+func (t *timeout) extend(to time.Duration, because reason.Extension) {
+	if to > t.length {
+		t.length, t.extension = to, because
+	}
+}
+
+// timeout returns how long after suspicion.since a verdict about r must wait. Each kind of evidence has its line here.
+func (c *Core) timeout(r *row) timeout {
 	s := r.suspicion
 	if s == nil { // nobody has accused it
 		s = &suspicion{heardOf: neverHeard}
 	}
 	if s.refused { // the host is up and the process is gone
-		return c.cfg.Verdicts.Restart
+		return usualTimeout(c.cfg.Verdicts.Restart)
 	}
-	wait := max(c.silenceWait(s.heardOf-s.since), c.outageAllowance(r)) // the host is silent
-	if c.isHeard(s) {                                                   // the process still sends, so it is slow
-		wait = max(wait, c.engineTimeout())
-	}
-	if s.stalled() { // one connection proves the stall only for usualStall: the process may have died since
-		wait = max(wait, min(c.longestStall(r), s.accepted.after+c.usualStall()))
+	usual := c.silenceWait(s.heardOf - s.since) // the host is silent
+	// One connection proves a stall only for usualStall: the process may have died since.
+	proven := s.accepted.after + c.usualStall()
+	if s.stalled() {
+		usual = max(usual, min(c.firstStall(), proven))
 	}
 	if s.grouped { // nodes do not gossip its last packet, which may have come just before the first accusations
-		wait = max(wait, c.silenceWait(-c.cfg.Verdicts.ProbeInterval))
+		usual = max(usual, c.silenceWait(-c.cfg.Verdicts.ProbeInterval))
+	}
+	t := usualTimeout(usual)
+	t.extend(c.outageAllowance(r), reason.EarlierSilence)
+	if c.isHeard(s) { // the process still sends, so it is slow
+		t.extend(c.engineTimeout(), reason.StillSending)
+	}
+	if s.stalled() {
+		t.extend(min(c.allowance(r), proven), reason.EarlierSilence)
 	}
 	// A slow survivor of two reads its dead peer's last packets late, and must not wait for that (slow-survivor.yaml).
 	mayBeSlow := s.stalled() || (c.isHeard(s) && c.heldCount() > 2)
 	if mayBeSlow && c.now < c.afterCongestion(0) { // it may be as overloaded as this node was
-		wait = max(wait, c.longestSuspicion()/2)
+		t.extend(c.longestSuspicion()/2, reason.Congestion)
 	}
 	if s.grouped {
-		wait = max(wait, c.waveWait())
+		t.extend(c.waveWait(), reason.Congestion)
 	}
-	return wait
+	return t
 }
 
 // waveWait is the timeout while a suspect's refutation may be queued behind others (rule 15). A congested node reads
@@ -53,30 +78,33 @@ func (c *Core) waveWait() time.Duration {
 	return pause
 }
 
-// absenceTimeout is how long after absence.since this node's confirming probes begin (rule 14). A round begins at least
-// a probe interval after the failure.
-func (c *Core) absenceTimeout(r *row, a *absence, inMajority bool) time.Duration {
+// absenceTimeout returns how long after absence.since this node's confirming probes begin (rule 14). A round begins at
+// least a probe interval after the failure.
+func (c *Core) absenceTimeout(r *row, a *absence, inMajority bool) timeout {
 	s := r.suspicion
-	wait := c.silenceWait(-c.cfg.Verdicts.ProbeInterval)
-	if allowance := c.outageAllowance(r); allowance >= r.past.stall { // or it would not cover another such outage either
-		wait = max(wait, allowance)
-	}
 	stalled := a.stalled || s.stalled()
-	mayReturn := len(s.hearers) > 0 || c.now < c.rounds.returnsUntil
+	afterStall := func(stall time.Duration) time.Duration {
+		if !inMajority {
+			stall = min(stall, c.longestSuspicion())
+		}
+		return stall + c.roundLength()/2 // the mark of a process that resumes must spread
+	}
+	t := usualTimeout(c.silenceWait(-c.cfg.Verdicts.ProbeInterval))
+	if stalled {
+		t = usualTimeout(max(t.usual, afterStall(c.firstStall())))
+		t.extend(afterStall(c.longestStall(r)), reason.EarlierSilence)
+	}
+	if allowance := c.outageAllowance(r); allowance >= r.past.stall { // or it would not cover another such outage either
+		t.extend(allowance, reason.EarlierSilence)
+	}
 	if len(s.hearers) > 0 {
-		wait = max(wait, c.engineTimeout())
+		t.extend(c.engineTimeout(), reason.StillSending)
 	}
+	mayReturn := len(s.hearers) > 0 || c.now < c.rounds.returnsUntil
 	if (stalled || mayReturn) && c.now < c.afterCongestion(0) { // it may be as overloaded as this node was
-		wait = max(wait, c.longestSuspicion()/2)
+		t.extend(c.longestSuspicion()/2, reason.Congestion)
 	}
-	if !stalled {
-		return wait
-	}
-	stall := c.longestStall(r)
-	if !inMajority {
-		stall = min(stall, c.longestSuspicion())
-	}
-	return max(wait, stall+c.roundLength()/2) // the mark of a process that resumes must spread
+	return t
 }
 
 // verdictAt returns the earliest time for a verdict on a suspect.
@@ -85,7 +113,7 @@ func (c *Core) verdictAt(r *row) time.Duration {
 	if r.phase == phaseHeldBack { // evidence can extend the wait, but new accusations cannot
 		since = min(since, r.hold.since)
 	}
-	return since + c.timeout(r)
+	return since + c.timeout(r).length
 }
 
 // silenceWait is how long after the accusation a silent host is declared failed, if its last known packet arrived at
@@ -112,10 +140,11 @@ func (c *Core) engineTimeout() time.Duration {
 // memberlist's random probes.
 func (c *Core) usualStall() time.Duration { return c.engineTimeout() + c.cfg.Verdicts.ProbeInterval }
 
+// firstStall is the timeout for a stalled process that has no history.
+func (c *Core) firstStall() time.Duration { return cmp.Or(c.cfg.Verdicts.Stall, c.usualStall()) }
+
 // longestStall is how long a verdict on r waits if its host keeps accepting connections.
-func (c *Core) longestStall(r *row) time.Duration {
-	return max(cmp.Or(c.cfg.Verdicts.Stall, c.usualStall()), c.allowance(r))
-}
+func (c *Core) longestStall(r *row) time.Duration { return max(c.firstStall(), c.allowance(r)) }
 
 // needsRenewal says whether the evidence of r's stall is aging and would expire before the longest wait is over.
 func (c *Core) needsRenewal(r *row) bool {

@@ -58,6 +58,29 @@ func Evidence(r Reason) string {
 	return ""
 }
 
+// Extension is the case that made a verdict's timeout longer than usual; see membership.Entry.Extension.
+type Extension string
+
+// The extensions.
+const (
+	EarlierSilence Extension = "earlier_silence"
+	StillSending   Extension = "still_sending"
+	Congestion     Extension = "congestion"
+)
+
+// ExtensionOf returns the extension of a failure, if it had one.
+func ExtensionOf(r Reason) Extension {
+	switch r := r.(type) {
+	case Verdict:
+		return r.Extension
+	case MassVerdict:
+		return r.Extension
+	case GivenUp:
+		return r.Extension
+	}
+	return ""
+}
+
 func evidence(refused, stalled bool) string {
 	switch {
 	case refused:

@@ -24,6 +24,7 @@ type Verdict struct {
 	Accusers, Witnesses []string
 	Within              time.Duration // from the accusation to the last testimony
 	Refused, Stalled    bool
+	Extension           Extension
 }
 
 func (r Verdict) String() string {
@@ -46,8 +47,9 @@ func (r Verdict) String() string {
 
 // MassVerdict is a verdict on one of many suspects, for which the rounds of a roll stand in for the witnesses.
 type MassVerdict struct {
-	Rounds  int
-	Stalled bool
+	Rounds    int
+	Stalled   bool
+	Extension Extension
 }
 
 func (r MassVerdict) String() string {
@@ -61,11 +63,12 @@ func (r MassVerdict) String() string {
 
 // GivenUp is a failure that memberlist declared without a quorum.
 type GivenUp struct {
-	Accusers []string
-	After    time.Duration
-	Stalled  bool
-	Refused  bool
-	CutOff   bool // this node had no majority
+	Accusers  []string
+	After     time.Duration
+	Stalled   bool
+	Refused   bool
+	CutOff    bool // this node had no majority
+	Extension Extension
 }
 
 func (r GivenUp) String() string {
