@@ -12,16 +12,20 @@ import (
 	"heartbeat/membership"
 )
 
-// noted reads a journal of lines "SECONDS KIND INCARNATION BY VIA [EVIDENCE]", - for none.
+// noted reads a journal of lines "SECONDS KIND INCARNATION BY VIA [EVIDENCE [EXTENSION]]", - for none. An entry of the
+// kind condition has the new condition in place of the evidence.
 func noted(t *testing.T, lines string) (entries []membership.Entry) {
 	t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(lines)) {
-		f := append(strings.Fields(line), "")
-		e := membership.Entry{Subject: "n7", By: strings.Trim(f[3], "-"), Evidence: f[5]}
+		f := append(strings.Fields(line), "", "")
+		e := membership.Entry{Subject: "n7", By: strings.Trim(f[3], "-"), Evidence: f[5], Extension: f[6]}
 		var seconds float64
 		_, err := fmt.Sscan(f[0]+" "+f[2], &seconds, &e.Incarnation)
 		if err = errors.Join(err, e.Kind.UnmarshalText([]byte(f[1])), e.Via.UnmarshalText([]byte(f[4]))); err != nil {
 			t.Fatalf("%q: %v", line, err)
+		}
+		if e.Kind == membership.EntryCondition && e.Condition.UnmarshalText([]byte(f[5])) != nil {
+			t.Fatalf("%q has no condition", line)
 		}
 		e.At = t0.UTC().Truncate(time.Hour).Add(time.Duration(seconds * float64(time.Second)))
 		entries = append(entries, e)
@@ -116,14 +120,39 @@ func TestStories(t *testing.T) {
 			60.1 heard 3 n1 rule
 			60.4 heard 3 n4 inbound
 			60.5 testified 3 n9 inbound
-			65.2 verdict 3 - rule silent
+			65.2 verdict 3 - rule silent still_sending
 			65.3 heard 3 n5 inbound`, "failed", nil},
 		{"failed by a verdict that waited: it had stalled before", `
 			60 accused 3 n3 inbound
 			60 stalled 3 - rule
 			60.5 testified 3 n9 inbound
 			60.6 testified 3 n12 inbound
-			67.63 verdict 3 - rule silent`, "failed", nil},
+			67.63 verdict 3 - rule silent earlier_silence`, "failed", nil},
+		{"failed by a verdict that waited: this node was congested", `
+			60 accused 3 n3 inbound
+			60.3 accepted 3 n1 rule
+			60.5 testified 3 n9 inbound
+			75 verdict 3 - rule stalled congestion`, "failed", nil},
+		{"alive, of itself, after a long isolation and a momentary one", `
+			1 joined 3 - engine
+			30 condition 3 - rule minority
+			35 condition 3 - rule isolated
+			55 condition 3 - rule connected
+			56 condition 3 - rule isolated
+			56.2 condition 3 - rule connected`, "alive", func(w *Why) { w.Node, w.Member.Local = "n7", true }},
+		{"failed, with everything that a story can add", verdict + `
+			70 joined 4 - engine new_process
+			100 accused 4 n2 inbound
+			100.1 refuted 5 n7 inbound
+			120 accused 5 n2 inbound
+			120.1 verdict 5 - rule refused
+			125 joined 6 - engine new_process
+			150 accused 6 n2 inbound
+			150.4 testified 6 n9 inbound
+			155 verdict 6 - rule stalled
+			160 probation 7 - rule`, "failed", func(w *Why) { w.Condition = "degraded" }},
+		{"failed, from this node's saved list", `64 failed 0 n1 memory`, "failed", nil},
+		{"failed, from another node's saved list", `64 failed 0 n2 memory`, "failed", nil},
 		{"alive, heard once more after it had refuted", `
 			60 accused 3 n2 inbound
 			60.52 refuted 4 n7 inbound
@@ -222,7 +251,9 @@ func TestStories(t *testing.T) {
 		{"alive again, as most others", silence + `
 			66 lapsed 3 - rule`, "alive", nil},
 		{"left by itself", `64 left 3 - engine`, "left", nil},
-		{"left, known by another's memory", `64 left 3 n2 memory`, "left", nil},
+		{"left, known by another's memory", `64 left 3 n2 memory`, "left", func(w *Why) {
+			w.Member.Since = w.Member.Since.Add(-time.Minute)
+		}},
 		{"alive, back after a leave that a restarted node restored", `
 			64 left 3 n1 memory
 			90 joined 4 - engine`, "alive", nil},
@@ -247,7 +278,10 @@ func TestStories(t *testing.T) {
 			tc.change(&why)
 		}
 		fmt.Fprintf(&b, "# %s\n", tc.what)
-		(&story{Why: &why, ep: latestEpisode(entries)}).tell()
+		newStory(&why, entries).tell()
+		if lines := len(why.Story) + len(why.Steps); lines > 12 {
+			t.Errorf("the story %q has %d lines", tc.what, lines)
+		}
 		b.WriteString(strings.Join(why.Story, "\n") + "\n")
 		for _, step := range why.Steps {
 			fmt.Fprintf(&b, "  %s  %s\n", step.At.Format("04:05.000"), step.Text)
@@ -274,7 +308,7 @@ func TestStoriesOfAnyJournal(t *testing.T) {
 			why.Member = &Member{Name: "n7", State: state, ForcedOut: rnd.IntN(2) == 0}
 			why.Rules = &Rules{Quorum: rnd.IntN(2)}
 		}
-		(&story{Why: &why, ep: latestEpisode(entries)}).tell()
+		newStory(&why, entries).tell()
 		text := strings.Join(why.Story, "\n")
 		for _, step := range why.Steps {
 			text += "\n" + step.Text

@@ -72,7 +72,7 @@ func TestWhyOfARealCrash(t *testing.T) {
 		}
 	}
 	last := why.Steps[len(why.Steps)-1]
-	if !strings.HasPrefix(why.Story[0], "n5 failed ") || !strings.HasPrefix(last.Text, "n1 declares n5 failed") {
+	if !strings.HasPrefix(why.Story[0], "n5 was declared failed ") || !strings.HasPrefix(last.Text, "n1 declares n5 failed") {
 		t.Errorf("%q, %+v", why.Story, why.Steps)
 	}
 	metrics, err := c.Metrics(t.Context())

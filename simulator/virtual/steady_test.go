@@ -98,12 +98,18 @@ timeline:
 	})
 }
 
-func TestSlowLinksAdviseTheProfileNearTheTimeout(t *testing.T) {
-	for latency, advised := range map[string]bool{"130ms": false, "190ms": true} {
-		runSteady(t, 4, "30s", "network: {latency: "+latency+"}", func(r linkRun) {
+func TestSlowLinksAdviseTheProfile(t *testing.T) {
+	const oneHost = "network: {latency: 1ms}\nzones: {far: {nodes: n4, latency: %s}}"
+	for network, advised := range map[string]bool{
+		"network: {latency: 130ms}":   true,
+		twoRegions:                    true,
+		fmt.Sprintf(oneHost, "130ms"): false,
+		fmt.Sprintf(oneHost, "190ms"): true,
+	} {
+		runSteady(t, 4, "30s", network, func(r linkRun) {
 			incidents := r.status(t, 0).Incidents
 			if !hasKind(incidents, "slow") || strings.Contains(fmt.Sprint(incidents), "profile: wan") != advised {
-				t.Errorf("at %s one way, the incidents are %+v", latency, incidents)
+				t.Errorf("with %s, the incidents are %+v", network, incidents)
 			}
 		})
 	}

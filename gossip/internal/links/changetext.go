@@ -1,6 +1,7 @@
 package links
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -10,14 +11,18 @@ import (
 	"heartbeat/membership"
 )
 
-// changeText words a step of an incident that began that long before.
-func changeText(view *membership.View, c incident.Change, duration time.Duration) string {
+// changeText words a step of an incident that began that long before. present are the incidents that last.
+func changeText(view *membership.View, c incident.Change, duration time.Duration, present []incident.Brief) string {
 	span := cause.Span(duration)
 	switch c.State {
 	case incident.Started:
-		return fmt.Sprintf("started %s ago: %s", span, c.Message)
+		// Such a member's date is that of a saved list, which may have had it alive.
+		if slices.ContainsFunc(c.Lost.Names, func(name string) bool { return isFromSavedList(view, name) }) {
+			return "noticed after a restart: " + c.Message
+		}
+		return fmt.Sprintf("first seen %s ago: %s", span, c.Message)
 	case incident.Resumed:
-		return fmt.Sprintf("happened again, %s after it first began: %s", span, c.Message)
+		return fmt.Sprintf("seen again, %s after the first time: %s", span, c.Message)
 	case incident.Changed:
 		return fmt.Sprintf("changed after %s: %s", span, c.Message)
 	}
@@ -25,41 +30,64 @@ func changeText(view *membership.View, c incident.Change, duration time.Duration
 	if c.Returns > 0 {
 		after = fmt.Sprintf(", %s after the first of %d outages began", span, c.Returns+1)
 	}
-	if good := recovery(view, c.Brief, after); good != "" {
-		return good
+	if c.Lost.Size == 0 && c.To.Size > 0 {
+		return endOfLinkFault(view, c.Brief, after, present)
 	}
-	return "ended" + after + ": " + c.Message
+	return endOfOutage(view, c.Brief, after)
 }
 
-// recovery words the end of an incident by what has become of its members. An incident also ends when they leave, or
-// when a worse one takes its place, and that is no good news. It returns "" if they have not all fared alike.
-func recovery(view *membership.View, b incident.Brief, after string) string {
-	all := func(names []string, is func(membership.Member) bool) bool {
-		return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool {
-			member, _ := view.Member(name)
-			return !is(member)
-		})
+// An incident also ends when its members leave, or when a worse one takes its place. So an end is worded by the state
+// of the members, and names only the fault that is gone: a cut may have given way to loss. That fault is "no longer
+// seen", because a node that has restarted or was cut off may only lack the observer's notices.
+
+// linkFaults names the kinds of incident.
+var linkFaults = map[string]string{
+	incident.Broken: "cut", incident.OneWay: "one-way cut", incident.UDPBlocked: "blocking of UDP",
+	incident.TCPBlocked: "blocking of TCP", incident.LargeLost: "loss of large packets", incident.Lossy: "packet loss",
+	incident.Slow: "delay",
+}
+
+func endOfLinkFault(view *membership.View, b incident.Brief, after string, present []incident.Brief) string {
+	fault := "the " + cmp.Or(linkFaults[b.Kind], "fault") + " " + incident.Ends(b.From.Label, b.To.Label)
+	switch {
+	case !allMembers(view, slices.Concat(b.From.Names, b.To.Names), isAlive):
+		return fault + " is no longer tracked" + after + ": not all of these members are listed as alive"
+	case slices.ContainsFunc(present, func(other incident.Brief) bool { return other.Absorbs(b) }):
+		return fault + " is no longer tracked" + after + ": another incident covers some of these links"
 	}
-	alive := func(m membership.Member) bool { return m.State == membership.Alive }
-	departed := func(m membership.Member) bool { return m.State == membership.Left || m.State == 0 }
-	lost := b.Lost.Names
-	if b.Lost.Size == 0 {
-		if b.To.Size == 0 || !all(slices.Concat(b.From.Names, b.To.Names), alive) {
-			return ""
-		}
-		return fmt.Sprintf("the links %s work again%s", incident.Ends(b.From.Label, b.To.Label), after)
-	}
-	who, is := incident.Names(b.Lost), "are"
+	return fault + " is no longer seen" + after
+}
+
+func endOfOutage(view *membership.View, b incident.Brief, after string) string {
+	lost, who, is := b.Lost.Names, incident.Names(b.Lost), "are"
 	if b.Lost.Size == 1 {
 		is = "is"
 	}
 	switch {
-	case all(lost, alive):
+	case allMembers(view, lost, isAlive):
 		return fmt.Sprintf("%s %s back%s", who, is, after)
-	case all(lost, isRunning):
+	case allMembers(view, lost, isRunning):
 		return fmt.Sprintf("%s %s back%s, but probation is not over", who, is, after)
-	case all(lost, departed):
+	case allMembers(view, lost, hasDeparted):
 		return fmt.Sprintf("the outage of %s ended%s, by a leave or a removal", who, after)
+	case allMembers(view, lost, func(m membership.Member) bool { return isRunning(m) || hasDeparted(m) }):
+		return fmt.Sprintf("the outage of %s ended%s: some are back, and the others left or were removed", who, after)
 	}
-	return ""
+	return "no longer tracked" + after + ": " + b.Message
+}
+
+func isFromSavedList(view *membership.View, name string) bool {
+	member, _ := view.Member(name)
+	return member.State == membership.Failed && member.Incarnation == 0
+}
+
+func isAlive(m membership.Member) bool     { return m.State == membership.Alive }
+func hasDeparted(m membership.Member) bool { return m.State == membership.Left || m.State == 0 }
+
+// allMembers is false if there are no names.
+func allMembers(view *membership.View, names []string, is func(membership.Member) bool) bool {
+	return len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool {
+		member, _ := view.Member(name)
+		return !is(member)
+	})
 }

@@ -73,7 +73,7 @@ func TestFaultsAreTold(t *testing.T) {
 		}},
 		"split-smaller-side": {5, func(c *toldCluster) {
 			// The few witnesses may abstain instead, and the incident may start before the last of the slow verdicts.
-			c.omit(`(?m)^TIME  .* (get|gets) no answer .*\n|^info (started|changed) .* failed or (is|are) unreachable.*\n`)
+			c.omit(`(?m)^TIME  .* (get|gets) no answer .*\n|^info (first seen|changed) .* failed or (is|are) unreachable.*\n`)
 			c.net.Partition(c.host(1), c.host(2))
 			c.tellWhen(1, 4, 3)
 			c.net.Heal()
@@ -96,7 +96,7 @@ func TestFaultsAreTold(t *testing.T) {
 			for subject < 24 && !slices.ContainsFunc(c.nodes[1].Journal(fmt.Sprint("n", subject)), byRoll) {
 				subject++
 			}
-			c.omit(`(?m)^TIME  .* (gets? no answer|are silent too,) .*\n|^warn n\d+ failed: it does not answer at all.*\n`)
+			c.omit(`(?m)^TIME  .* (gets? no answer|are silent too,) .*\n|^warn n\d+ failed: it answered no probe.*\n`)
 			c.anonymous = regexp.MustCompile(`\bn(1[4-9]|2\d)\b`)
 			c.tell(1, subject)
 			for i := 14; i <= 24; i++ {
@@ -246,7 +246,8 @@ var timings = []struct {
 }{
 	{regexp.MustCompile(`\d\d:\d\d:\d\d\.\d+ +\+[\d.]+s +`), "TIME  "},
 	{regexp.MustCompile(`\b[\d.]+(m[\d.]+)?(ms|s|m)\b`), "Ns"},
-	{regexp.MustCompile(`changed after Ns: this side`), "started Ns ago: this side"},
+	{regexp.MustCompile(`changed after Ns: this side`), "first seen Ns ago: this side"},
+	{regexp.MustCompile(`Ns to Ns ago`), "Ns ago"},
 	{regexp.MustCompile(`n\d+ suspects`), "NODE suspects"},
 	{regexp.MustCompile(`(the witnesses|accused by) n\d+((, | and )(n\d+|\d+ others))*`), "$1 NODES"},
 	{regexp.MustCompile(`\d+ of the (\d+) members`), "N of the $1 members"},

@@ -60,7 +60,10 @@ func whyText(term *terminal, why *httpapi.Why) string {
 		}
 		b.WriteString("\n" + t.String())
 	}
-	footer := fmt.Sprintf("This is %s's view, by its clock (UTC). All records: heartbeat journal %s", why.Node, quoted(why.Name))
+	footer := fmt.Sprintf("Times are when %s learned each step (UTC). All records: heartbeat journal %s", why.Node, quoted(why.Name))
+	if len(why.Steps) == 0 {
+		footer = fmt.Sprintf("This is %s's view. All records: heartbeat journal %s", why.Node, quoted(why.Name))
+	}
 	return b.String() + "\n" + term.wrap(clean(footer)+"\n")
 }
 

@@ -22,7 +22,7 @@ func sampleWhy() httpapi.Why {
 	return httpapi.Why{
 		Node: "n1", Condition: "connected", At: second(60), Name: "n7", Detector: "verdicts", JournalSince: second(-60),
 		Member: &httpapi.Member{Name: "n7", Addr: "10.0.0.7:7946", Tags: map[string]string{}, State: "failed", Incarnation: 3, Since: ended, FirstSeen: second(-60)},
-		Story:  []string{"n7 failed 8s ago: it stopped answering", "A name may hold \x1b[2J."},
+		Story:  []string{"n7 was declared failed 8s ago: it stopped answering", "A name may hold \x1b[2J."},
 		Steps: []httpapi.Step{
 			{At: at, Kind: "accused", Text: "n3 suspects n7, which did not answer a probe"},
 			{At: ended, Kind: "verdict", Text: "n1 declares n7 failed\x1b[2J"},

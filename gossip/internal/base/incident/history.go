@@ -95,6 +95,11 @@ func (b Brief) continues(other Brief) bool {
 	return straight || crossed
 }
 
+// Absorbs reports whether b may include the other's fault, which has then not ended.
+func (b Brief) Absorbs(other Brief) bool {
+	return (b.Kind == other.Kind || b.Kind == Broken) && b.continues(other)
+}
+
 // Episode is an incident from its start to its end.
 type Episode struct {
 	Brief

@@ -144,6 +144,9 @@ func Label(names []string) string {
 
 // Ends names the links between two groups by their labels, as in "between n1, n2 and zone=b".
 func Ends(from, to string) string {
+	if from == Others && to == Others {
+		return "between the members"
+	}
 	if from == Others {
 		from, to = to, from
 	}

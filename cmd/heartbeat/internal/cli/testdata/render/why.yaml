@@ -15,7 +15,7 @@ member:
 detector: verdicts
 journal_since: "2026-03-04T11:59:00Z"
 story:
-- "n7 failed 8s ago: it stopped answering"
+- "n7 was declared failed 8s ago: it stopped answering"
 - "A name may hold \e[2J."
 steps:
 - at: "2026-03-04T12:00:00Z"

@@ -1,0 +1,68 @@
+package virtual
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"heartbeat/gossip/httpapi"
+)
+
+func problemsWithCode(status httpapi.Status, code string) []httpapi.StatusProblem {
+	return slices.DeleteFunc(status.Problems, func(p httpapi.StatusProblem) bool { return p.Code != code })
+}
+
+func TestBriefOutagesNameTheirHost(t *testing.T) {
+	const format = "version: 1\nname: outages\ncluster: {nodes: 5, join: {converged: true}, warmup: 10s}\nduration: 20m\n" +
+		"network: {latency: 1ms, loss: %s}\n%s\n"
+	const isolate = "partition: {shape: isolate, node: n5}"
+	for _, c := range []struct {
+		name, loss, timeline string
+		after                time.Duration
+		want                 []string
+	}{
+		{"dark for 4s in every 10", "0%", "timeline: [{at: 0s, for: 100s, flap: {down: 4s, up: 6s}, " + isolate + "}]", 78 * time.Second, []string{"n5"}},
+		{"long after the last outage", "0%", "timeline: [{at: 0s, for: 100s, flap: {down: 4s, up: 6s}, " + isolate + "}]", 410 * time.Second, nil},
+		{"one outage", "0%", "timeline: [{at: 0s, for: 4s, " + isolate + "}]", 20 * time.Second, nil},
+		{"loss everywhere", "35%", "", 2 * time.Minute, nil},
+	} {
+		for seed := range uint64(3) {
+			runLinkScenario(t, fmt.Sprintf(format, c.loss, c.timeline), 5, seed+1, func(r linkRun) {
+				time.Sleep(c.after)
+				var named []string
+				for _, p := range problemsWithCode(r.status(t, 0), "brief_outages") {
+					named = append(named, p.Subject)
+				}
+				if !slices.Equal(named, c.want) {
+					t.Errorf("%s, seed %d: status names %v, want %v", c.name, seed+1, named, c.want)
+				}
+			})
+		}
+	}
+}
+
+func TestBlockedTCPIsOneProblem(t *testing.T) {
+	runLinks(t, 6, 1, "loss: 0%", "for: 5m, link: {from: n1..n3, to: n4..n6, both: true, cut: true, only: tcp}", func(r linkRun) {
+		time.Sleep(5 * time.Second)
+		if _, err := r.links(0, true); err != nil {
+			t.Error(err)
+		}
+		time.Sleep(3 * time.Second)
+		problems := problemsWithCode(r.status(t, 0), "link_broken")
+		if len(problems) != 1 || !strings.HasPrefix(problems[0].Message, "TCP") {
+			t.Errorf("want one problem about TCP, got %+v", problems)
+		}
+	})
+}
+
+func TestDelayHidesNoLoss(t *testing.T) {
+	const timeline = "timeline: [{at: 0s, for: 5m, link: {from: n1..n3, to: n4..n6, both: true, delay: 110ms, loss: 15%}}]"
+	runSteady(t, 6, "10s", "network: {latency: 1ms}\n"+timeline, func(r linkRun) {
+		time.Sleep(time.Minute)
+		if incidents := r.status(t, 0).Incidents; !hasKind(incidents, "lossy") {
+			t.Errorf("status has the incidents %v", incidentKeys(incidents))
+		}
+	})
+}
