@@ -53,7 +53,9 @@ func (h *host) willLosePower() bool {
 	})
 }
 
-func (f fault) losesPower() bool { return f.Kind == "power" || f.Kind == "move" }
+func (f fault) losesPower() bool {
+	return slices.Contains([]string{"power", "bare-boot", "move"}, f.Kind)
+}
 
 func (h *host) forgetWrites(selected func(write) bool) {
 	h.unsynced = slices.DeleteFunc(h.unsynced, func(w write) bool { return selected(w) && syscall.Close(w.fd) == nil })

@@ -145,10 +145,7 @@ func (h *host) interrupt(f *fault) {
 	}
 	switch p := h.agent; f.Kind {
 	case "pause", "sleep":
-		p.resume, h.asleep = time.Now().Add(seconds(f.For)).UnixNano(), f.Kind == "sleep"
-		p.pausedAt = h.w.now()
-		p.endpoint.Freeze()
-		h.w.rewire()
+		h.pause(f.For, f.Kind == "sleep")
 		sleep(f.For)
 		h.asleep = false
 		h.w.rewire()
@@ -156,6 +153,16 @@ func (h *host) interrupt(f *fault) {
 		return
 	case "kill":
 		h.kill()
+	case "pause-kill": // after half of the time
+		h.pause(f.For, false)
+		sleep(f.For / 2)
+		h.kill()
+	case "bare-boot": // the host returns after half of the time, and its agent only at the end
+		h.powerOff()
+		h.w.rewire()
+		sleep(f.For / 2)
+		h.powerOn()
+		must(h.w.net.Listen(h.index, h.addr(gossipPort))).Kill() // the port now refuses packets
 	case "restart":
 		h.terminate(nil)
 	case "upgrade":
@@ -182,6 +189,21 @@ func (h *host) interrupt(f *fault) {
 		go h.noteAwaited(f)
 		return
 	}
-	sleep(f.For)
+	if f.hasTwoStages() {
+		sleep(f.For / 2)
+	} else {
+		sleep(f.For)
+	}
 	h.boot()
+}
+
+// hasTwoStages reports whether the fault changes halfway, so that the evidence of a verdict becomes outdated.
+func (f fault) hasTwoStages() bool { return f.Kind == "pause-kill" || f.Kind == "bare-boot" }
+
+func (h *host) pause(length float64, wholeHost bool) {
+	p := h.agent
+	p.resume, p.pausedAt = time.Now().Add(seconds(length)).UnixNano(), h.w.now()
+	h.asleep = wholeHost
+	p.endpoint.Freeze()
+	h.w.rewire()
 }

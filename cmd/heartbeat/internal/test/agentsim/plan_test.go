@@ -31,9 +31,12 @@ const (
 	noRejoin   = "norejoin" // leave.rejoin is false, so a stop ends the membership
 	byHand     = "byhand"   // there are no seeds: an operator joins each host once
 	zones      = "zones"    // each zoneSize consecutive hosts have the same tag "zone"
+	// asksStatus makes the workload "sentences" call status. That sends queries and starts link tests, which can repair
+	// what another check is looking for.
+	asksStatus = "status"
 )
 
-var allOptions = []string{oneSeed, unattended, ephemeral, drift, wan, noDataDir, noRejoin, byHand, zones}
+var allOptions = []string{oneSeed, unattended, ephemeral, drift, wan, noDataDir, noRejoin, byHand, zones, asksStatus}
 
 type fault struct {
 	Kind   string
@@ -59,7 +62,7 @@ var (
 	networkFaults = strings.Fields("isolate split cut oneway reject loss delay narrow noudp notcp")
 	allFaults     = append(strings.Fields("kill restart reboot power pause sleep slow cpu full slowdisk move wipe lose "+
 		"retire join rotate voters rolling-restart rolling-replace shutdown missed flap upgrade rolling-upgrade "+
-		"return-apart straggler full-stop"), networkFaults...)
+		"return-apart straggler full-stop pause-kill bare-boot"), networkFaults...)
 	// silencing are the kinds for which the guarantees state the time of a verdict, or that there is none.
 	silencing = strings.Fields("kill restart power pause sleep isolate split lose retire")
 )
@@ -97,6 +100,7 @@ func newPlan(seed uint64, kinds []string) plan {
 	if p.IntN(5) == 0 {
 		p.Workloads = append(p.Workloads, "keys")
 	}
+	p.Workloads = append(p.Workloads, "sentences")
 	p.drawOptions()
 	switch {
 	case large:
@@ -119,6 +123,7 @@ func (p *planner) drawOptions() {
 	}
 	enable(oneSeed, .8, true)
 	enable(unattended, .8, true)
+	enable(asksStatus, .25, true)
 	enable(ephemeral, .25, p.Hosts > firstEphemeral)
 	enable(drift, .75, p.has("leads"))
 	enable(wan, .1, !p.has("leads") && p.Hosts < largeCluster)
@@ -269,6 +274,8 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 		}
 	case "sleep", "narrow":
 		f.For = p.between(40, 180)
+	case "pause-kill", "bare-boot":
+		f.For *= 2
 	case "noudp", "notcp":
 		f.For = p.between(20, 120)
 	case "cpu":

@@ -70,6 +70,8 @@ func (w members) detectionTime(observer, h *host) (since, limit float64) {
 	earlier := func(o outage) bool { return o.from > firstFault/2 && o.from < f.At }
 	cutOffEarlier := func(o outage) bool { return earlier(o) && o.silent }
 	switch {
+	case f.Kind == "bare-boot": // it is a power loss, even after the host has returned
+		since, limit = f.At, 8
 	case h.agent == nil && (h.on || f.leaves()):
 		since, limit = h.lastAlive, 1
 	case h.agent == nil, h.asleep, f.Kind == "isolate", f.Kind == "split":
