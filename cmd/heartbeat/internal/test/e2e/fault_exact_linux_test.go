@@ -113,6 +113,15 @@ func testProjectChoice(t *testing.T, mine *boxes) {
 	elsewhere.refuses(db+" --for 5m", "several Compose projects")
 	cuts(mine, db, 0)
 
+	t.Log("a CI runner in the other project cuts the project whose file it finds")
+	runner := other.create("runner", "none", "/heartbeat fault partition "+db+" --for 5m --detach", "--rm",
+		"-v", mine.engineSocket()+":/var/run/docker.sock", "-v", mine.root+":"+mine.root+":ro", "-w", mine.root)
+	wantIn(t, other.docker("start", "--attach", runner), "in the Compose project "+mine.name)
+	sockets[0][0].delivers(sockets[0][1], 0)
+	sockets[1][0].delivers(sockets[1][1], 5)
+	wantIn(t, mine.must(time.Minute, program, "fault", "clear", "--containers", "--project", mine.name),
+		"dropped 0 packets to "+db+", and 5 to "+app)
+
 	mine.docker("stop", mine.name+"-db", mine.container(app))
 	mine.refuses(db+" --for 5m", "--project "+other.name)
 	cuts(&elsewhere, db, 1)
