@@ -66,20 +66,25 @@ func wireBytes(udp, tcp oracle.Rates) oracle.Number {
 func lostThird(p programs) ([]figure, error) {
 	text := header(0, "Nodes", "Runs", "A dead third is failed in all views", "Its kilobytes, median",
 		"Both sides know a split", "It has healed", "False positives")
-	for _, size := range []struct{ nodes, runs int }{{100, 5}, {300, 3}, {1000, 1}} {
+	const largestSplit = 1000 // among 2,000 nodes, the dead third alone takes minutes and 6 GB
+	for _, size := range []struct{ nodes, runs int }{{100, 5}, {300, 3}, {1000, 1}, {2000, 1}} {
 		seeds := fmt.Sprint("1-", size.runs)
 		nodes := fmt.Sprint("nodes=", size.nodes)
 		dies, err := p.scenario("third-dies", seeds, nodes)
 		if err != nil {
 			return nil, err
 		}
-		splits, err := p.scenario("third-splits", seeds, nodes)
-		if err != nil {
-			return nil, err
+		known, healed, wrong := "not run", "not run", falsePositives(dies)
+		if size.nodes <= largestSplit {
+			splits, err := p.scenario("third-splits", seeds, nodes)
+			if err != nil {
+				return nil, err
+			}
+			known, healed = slowest(splits, "full_partition_detection"), slowest(splits, "settled")
+			wrong += falsePositives(splits)
 		}
 		text += fmt.Sprintf("| %d | %d | %s | %.0f | %s | %s | %d |\n", size.nodes, size.runs,
-			slowest(dies, "settled"), medianKilobytes(dies), slowest(splits, "full_partition_detection"),
-			slowest(splits, "settled"), falsePositives(dies)+falsePositives(splits))
+			slowest(dies, "settled"), medianKilobytes(dies), known, healed, wrong)
 	}
 	return []figure{{measurements, "third", text}}, nil
 }
