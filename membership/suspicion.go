@@ -26,12 +26,17 @@ type suspicion struct {
 	// extension is why it has outlasted the usual timeout. It is kept, because its cause may end before the verdict.
 	extension reason.Extension
 
-	shared  sharing   // written only in dissemination.go
-	own     ownProbes // written only in probe.go
-	grouped bool      // it was open during a mass failure
-	absent  bool      // a round has it as silent or stalled
-	present bool      // a round has ended it, so that it needs no refutation
-	gaveUp  bool      // memberlist's suspicion needs no more help from this node
+	shared sharing   // written only in dissemination.go
+	own    ownProbes // written only in probe.go
+	gaveUp bool      // memberlist's suspicion needs no more help from this node
+	massState
+}
+
+// massState is what a mass failure has added to a suspicion.
+type massState struct {
+	grouped bool // it was open during one
+	absent  bool // a round has it as silent or stalled
+	present bool // a round has ended it, so that it needs no refutation
 }
 
 // testimony is a witness's finding that the subject did not answer.
