@@ -18,8 +18,14 @@ func (h *Host) List(ctx context.Context) (list []*Partition, err error) {
 		return nil, err
 	}
 	project := h.project
-	if choice := h.projectChoice(nil, nil); choice.inOwnProject() {
-		project = docker.ProjectOf(h.self.Config.Labels)
+	if own := docker.ProjectOf(h.self.Config.Labels); own != "" {
+		all, err := h.docker.List(ctx, docker.ProjectLabel)
+		if err != nil {
+			return nil, err
+		}
+		if h.projectChoice(nil, all).inOwnProject() {
+			project = own
+		}
 	}
 	for _, helper := range helpers {
 		p := new(Partition)
