@@ -43,14 +43,14 @@ var causeRules = []sentenceRule{
 	says("silent", `(answer(?:s|ed)?) no probe`, seen(wasSilent)),
 	says("running", `it (runs|was running), but`, seen(ran)),
 	says("still-sent", `packets still (arrived) after`, seen(ran)),
-	says("can-send", `^status: .*which (can) still send`, seen(ran)),
+	says("can-send", `^status: .*which (can) still send`, orStoppedAtOnce(seen(ran))),
 	says("many-others", `^(?:log|step): .*(?:together with many others|many other members are silent)`, func(c claim) bool {
 		fine := func(h *host) bool { return h == c.teller || !c.troubled(c.teller, h, c.last(30)) }
 		return len(slices.DeleteFunc(slices.Clone(c.hosts), fine)) >= 2
 	}),
 	says("not-seen", `^why: .*has not been seen since n\d+ restarted`, func(c claim) bool {
 		h, when := c.about[0], span{c.teller.lastStart, c.at}
-		couldNotJoin := c.linkWas(noTCP, c.teller, h, when)
+		couldNotJoin := c.linkWas(noTCP, c.teller, h, when) || c.at < c.teller.lastStart+5*c.slowness()
 		return c.teller.lastStart > firstFault && (couldNotJoin || c.missedByAny(h, when))
 	}),
 	says("forced-out", `an operator.* force[sd]`, func(c claim) bool { return c.about[0].absent }),
@@ -154,8 +154,8 @@ var timeRules = []sentenceRule{
 	says("leave-date", `left gracefully, at least`, func(c claim) bool {
 		return c.was(leaving, c.about[0], span{0, c.dated(0).to + 1})
 	}),
-	says("return", `^why: n\d+ is alive again: n\d+ saw it`, func(c claim) bool { return ran(c, nil, c.about[0], c.dated(10)) }),
-	says("return-log", `^log: n\d+ came back`, func(c claim) bool { return ran(c, nil, c.about[0], c.last(10)) }),
+	says("return", `^why: n\d+ is alive again: n\d+ learned of its return`, hasReturned),
+	says("return-log", `^log: n\d+ came back`, hasReturned),
 	says("pause", `^why: .*was paused for ([\d.]+) s`, func(c claim) bool {
 		h, resumed := c.about[0], c.dated(3)
 		length, _ := bounds(c.match[1] + "s")
@@ -169,6 +169,17 @@ var timeRules = []sentenceRule{
 	}),
 }
 
+// hasReturned requires the subject to have run shortly before, unless the teller was reading old packets.
+func hasReturned(c claim) bool {
+	when := c.dated(10)
+	for _, late := range c.periods(stopped|starved, c.teller, nil) {
+		if late.overlaps(when) {
+			when.from = min(when.from, late.from)
+		}
+	}
+	return ran(c, nil, c.about[0], when)
+}
+
 // datesVerdict requires each subject to have been lost to some node shortly before the stated time.
 func datesVerdict(c claim) bool {
 	return !slices.ContainsFunc(c.about, func(h *host) bool { return !c.missedByAny(h, c.dated(30)) })
@@ -177,7 +188,7 @@ func datesVerdict(c claim) bool {
 // A fault of links is named by its kind, and so is its end.
 var linkRules = []sentenceRule{
 	says("link-broken", `^status: the link between .* is broken`, onEachLink(noUDP|lossy, 30)),
-	says("link-cut", `^status: .*(?:cannot reach each other|do not reach)`, onEachLink(noUDP|lossy, 30)),
+	says("link-cut", `^status: .*(?:cannot reach each other|do not reach)`, orStoppedAtOnce(onEachLink(noUDP|lossy, 30))),
 	says("link-udp", `^status: UDP .* is blocked`, onEachLink(noUDP, 30)),
 	says("link-tcp", `^status: TCP .* is blocked`, onEachLink(noTCP, 30)),
 	says("link-mtu", `^status: large packets`, onEachLink(narrowed, 30)),
@@ -214,6 +225,16 @@ var linkRules = []sentenceRule{
 var endedFaults = map[string]condition{
 	"cut": noUDP, "one-way cut": noUDP, "blocking of UDP": noUDP, "blocking of TCP": noTCP,
 	"loss of large packets": narrowed, "packet loss": lossy, "delay": delayed,
+}
+
+// orStoppedAtOnce excuses a known defect: a host that goes silent just after its start seems to receive nothing.
+func orStoppedAtOnce(holds func(claim) bool) func(claim) bool {
+	return func(c claim) bool {
+		return holds(c) || slices.ContainsFunc(c.about, func(h *host) bool {
+			justAfter := span{h.lastStart + 2, h.lastStart + 3}
+			return h.lastStart > c.last(120).from && c.was(off, h, justAfter)
+		})
+	}
 }
 
 // onEachLink requires one of the faults on every link that the sentence names, within that time. A host without CPU

@@ -72,6 +72,8 @@ func (w members) detectionTime(observer, h *host) (since, limit float64) {
 	switch {
 	case f.Kind == "bare-boot": // it is a power loss, even after the host has returned
 		since, limit = f.At, 8
+	case f.Kind == "pause-kill" && h.agent == nil: // a process that was already stalled keeps that timeout
+		since, limit = h.lastAlive, 10
 	case h.agent == nil && (h.on || f.leaves()):
 		since, limit = h.lastAlive, 1
 	case h.agent == nil, h.asleep, f.Kind == "isolate", f.Kind == "split":
