@@ -50,16 +50,20 @@ func (c *Core) BriefOutages(now time.Time) []BriefOutages {
 		return nil
 	}
 	// A member that is cut off accuses the others, so its accusations are no sign of a general problem.
-	elsewhere := 0
+	var elsewhere []time.Time
 	for member, suspicions := range past {
 		for _, s := range suspicions {
 			unrelated := frequent[member].Suspicions+frequent[s.accuser].Suspicions == 0
 			if unrelated && !s.failed {
-				elsewhere++
+				elsewhere = append(elsewhere, c.epoch.Add(s.since))
 			}
 		}
 	}
-	maps.DeleteFunc(frequent, func(_ string, o BriefOutages) bool { return o.Suspicions < leastOutages+2*elsewhere })
+	// The journal keeps only a member's last few suspicions, so the rest are counted over the same period.
+	maps.DeleteFunc(frequent, func(_ string, o BriefOutages) bool {
+		meanwhile := slices.DeleteFunc(slices.Clone(elsewhere), o.First.After)
+		return o.Suspicions < leastOutages+2*len(meanwhile)
+	})
 	return slices.SortedFunc(maps.Values(frequent), func(a, b BriefOutages) int {
 		return cmp.Or(b.Suspicions-a.Suspicions, strings.Compare(a.Member, b.Member))
 	})

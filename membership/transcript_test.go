@@ -178,8 +178,9 @@ func (p *player) play(t *testing.T, cmd string, list []datadriven.CmdArg) string
 	case "case":
 		a.done()
 		c, _ := p.core.Case(a.name)
-		return fmt.Sprintf("%s inc=%d accusers=%v testified=%v majority=%v timeout=%v\n",
-			a.name, c.Incarnation, c.Accusers, c.Testified, c.Majority, c.Patience.Round(10*time.Millisecond))
+		return fmt.Sprintf("%s inc=%d accusers=%v testified=%v majority=%v timeout=%v%s\n",
+			a.name, c.Incarnation, c.Accusers, c.Testified, c.Majority, c.Patience.Round(10*time.Millisecond),
+			formatExtension(c.Extension))
 	case "members":
 		p.joinAll(a)
 		a.done()
@@ -623,9 +624,16 @@ func formatJournal(entries []Entry) string {
 		if e.Note != "" {
 			fmt.Fprintf(&out, ": %s", e.Note)
 		}
-		out.WriteString("\n")
+		out.WriteString(formatExtension(e.Extension) + "\n")
 	}
 	return out.String()
+}
+
+func formatExtension(extension string) string {
+	if extension == "" {
+		return ""
+	}
+	return " extension=" + extension
 }
 
 func formatRecords(records []Record) string {

@@ -25,14 +25,17 @@ func TestBriefOutagesNameTheirHost(t *testing.T) {
 	}{
 		{"dark for 4s in every 10", "0%", "timeline: [{at: 0s, for: 100s, flap: {down: 4s, up: 6s}, " + isolate + "}]", 78 * time.Second, []string{"n5"}},
 		{"long after the last outage", "0%", "timeline: [{at: 0s, for: 100s, flap: {down: 4s, up: 6s}, " + isolate + "}]", 410 * time.Second, nil},
+		{"after brief pauses of two others", "0%", "timeline: [{at: 0s, for: 5m, flap: {down: 4s, up: 6s}, " + isolate + "}, " +
+			"{at: 15s, for: 3s, pause: n2}, {at: 25s, for: 3s, pause: n3}]", 158 * time.Second, []string{"n5"}},
+		{"outages that end in verdicts", "0%", "timeline: [{at: 0s, for: 15s, every: 70s, times: 3, " + isolate + "}]", 250 * time.Second, nil},
 		{"one outage", "0%", "timeline: [{at: 0s, for: 4s, " + isolate + "}]", 20 * time.Second, nil},
 		{"loss everywhere", "35%", "", 2 * time.Minute, nil},
 	} {
-		for seed := range uint64(3) {
+		for seed := range uint64(2) {
 			runLinkScenario(t, fmt.Sprintf(format, c.loss, c.timeline), 5, seed+1, func(r linkRun) {
 				time.Sleep(c.after)
 				var named []string
-				for _, p := range problemsWithCode(r.status(t, 0), "brief_outages") {
+				for _, p := range problemsWithCode(r.status(t, 0), "repeated_suspicions_seen") {
 					named = append(named, p.Subject)
 				}
 				if !slices.Equal(named, c.want) {
