@@ -187,8 +187,8 @@ func datesVerdict(c claim) bool {
 
 // A fault of links is named by its kind, and so is its end.
 var linkRules = []sentenceRule{
-	says("link-broken", `^status: the link between .* is broken`, onEachLink(noUDP|lossy, 30)),
-	says("link-cut", `^status: .*(?:cannot reach each other|do not reach)`, orStoppedAtOnce(onEachLink(noUDP|lossy, 30))),
+	says("link-cut", `^status: .*(?:cannot reach each other|do not reach|the link between .* is broken)`,
+		orStoppedAtOnce(onEachLink(noUDP|lossy, 30))),
 	says("link-udp", `^status: UDP .* is blocked`, onEachLink(noUDP, 30)),
 	says("link-tcp", `^status: TCP .* is blocked`, onEachLink(noTCP, 30)),
 	says("link-mtu", `^status: large packets`, onEachLink(narrowed, 30)),
