@@ -10,7 +10,7 @@ import (
 
 // A field that is no longer read is missing when the content is saved again.
 func TestSamplesOfReleases(t *testing.T) {
-	for _, release := range []string{"0.4.0", "0.6.0", "0.7.0", "0.9.0", "0.10.0", "0.11.0"} {
+	for _, release := range []string{"0.4.0", "0.6.0", "0.7.0", "0.9.0", "0.10.0", "0.11.0", "0.12.0"} {
 		data, err := os.ReadFile("../test/promises/testdata/old/" + release + "/identity")
 		if err != nil {
 			t.Fatal(err)

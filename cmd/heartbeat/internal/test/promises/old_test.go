@@ -146,7 +146,7 @@ func inWords(path string, v reflect.Value, into *[]string) {
 func TestOldResults(t *testing.T) {
 	for _, name := range []string{
 		"result.json", "result-agents.json", "0.4.0/result.json", "0.5.0/result.json", "0.6.0/result.json", "0.7.0/result.json",
-		"0.9.0/result.json", "0.10.0/result.json", "0.11.0/result.json",
+		"0.9.0/result.json", "0.10.0/result.json", "0.11.0/result.json", "0.12.0/result.json",
 	} {
 		data := read(t, old(name))
 		r, err := result.Read(bytes.NewReader(data))
