@@ -25,6 +25,10 @@ func TestMajorityIgnoresNewcomersThatCrashed(t *testing.T) {
 			time.Sleep(10 * time.Second)
 		}
 		wantMajority(t, r.all[0], true)
+		r.stop(1)
+		r.run(1)
+		time.Sleep(settled)
+		wantMajority(t, r.all[1], true)
 		r.cut(0, 1)
 		time.Sleep(settled)
 		wantMajority(t, r.all[0], false)
