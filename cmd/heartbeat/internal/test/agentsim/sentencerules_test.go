@@ -138,7 +138,7 @@ var stepRules = []sentenceRule{
 // gotNoAnswer requires a fault between the subject and each host that the pattern's first group names.
 func gotNoAnswer(c claim) bool {
 	c.by = c.named(c.match[1])
-	return c.forEachPair(func(by, h *host) bool { return c.troubled(by, h, c.last(45)) || c.moved(h) })
+	return c.forEachPair(func(by, h *host) bool { return c.troubled(by, h, c.orWhileQueued(c.last(45))) || c.moved(h) })
 }
 
 // A time is that of the event, or that of learning it.
@@ -161,7 +161,12 @@ var timeRules = []sentenceRule{
 		length, _ := bounds(c.match[1] + "s")
 		return c.was(starved, h, c.dated(5)) || slices.ContainsFunc(c.periods(stopped, h, nil), func(s span) bool {
 			excess := s.to - s.from - length
-			return resumed.overlaps(span{s.to - 3, s.to}) && excess > -1 && excess < 2*c.slowness()
+			exact := resumed.overlaps(span{s.to - 3, s.to}) && excess < 2*c.slowness()
+			// The timeline joins two pauses if no sample falls between them.
+			pausedAgain := slices.ContainsFunc(c.Faults, func(f fault) bool {
+				return f.Kind == "pause" && slices.Contains(f.Hosts, h.index) && resumed.overlaps(span{f.At, f.At})
+			})
+			return excess > -1 && (exact || pausedAgain)
 		})
 	}),
 	says("incident-date", `^incident: first seen \S+ ago: .*ha(?:s|ve) failed`, func(c claim) bool {
@@ -169,16 +174,7 @@ var timeRules = []sentenceRule{
 	}),
 }
 
-// hasReturned requires the subject to have run shortly before, unless the teller was reading old packets.
-func hasReturned(c claim) bool {
-	when := c.dated(10)
-	for _, late := range c.periods(stopped|starved, c.teller, nil) {
-		if late.overlaps(when) {
-			when.from = min(when.from, late.from)
-		}
-	}
-	return ran(c, nil, c.about[0], when)
-}
+func hasReturned(c claim) bool { return ran(c, nil, c.about[0], c.orWhileQueued(c.dated(10))) }
 
 // datesVerdict requires each subject to have been lost to some node shortly before the stated time.
 func datesVerdict(c claim) bool {
