@@ -17,8 +17,8 @@ func changeText(view *membership.View, c incident.Change, duration time.Duration
 	switch c.State {
 	case incident.Started:
 		// Such a member's date is that of a saved list, which may have had it alive.
-		if slices.ContainsFunc(c.Lost.Names, func(name string) bool { return isFromSavedList(view, name) }) {
-			return "noticed after a restart: " + c.Message
+		if slices.ContainsFunc(c.Lost.Names, func(name string) bool { return mayBeFromSavedList(view, name) }) {
+			return "began before this node started: " + c.Message
 		}
 		return fmt.Sprintf("first seen %s ago: %s", span, c.Message)
 	case incident.Resumed:
@@ -76,9 +76,10 @@ func endOfOutage(view *membership.View, b incident.Brief, after string) string {
 	return "no longer tracked" + after + ": " + b.Message
 }
 
-func isFromSavedList(view *membership.View, name string) bool {
+// mayBeFromSavedList is no proof: a member that a state exchange has introduced has no incarnation either.
+func mayBeFromSavedList(view *membership.View, name string) bool {
 	member, _ := view.Member(name)
-	return member.State == membership.Failed && member.Incarnation == 0
+	return member.State == membership.Failed && member.Incarnation == 0 && member.Since.Before(view.Self().FirstSeen)
 }
 
 func isAlive(m membership.Member) bool     { return m.State == membership.Alive }

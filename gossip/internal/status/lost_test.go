@@ -14,7 +14,7 @@ func TestGroupRowDatesOnlyVerdicts(t *testing.T) {
 	for want, findings := range map[string][]Finding{
 		"2 members were declared failed 9s ago: n3, n4; their hosts refused packets":        {failed("9.1s"), failed("9.8s")},
 		"2 members were declared failed 2s to 27s ago: n3, n4; their hosts refused packets": {failed("27s"), failed("2s")},
-		"2 members have not been seen since their peers restarted: n3, n4":                  {notSeen, notSeen},
+		"2 members have not been seen since this node started: n3, n4":                      {notSeen, notSeen},
 		"2 members have failed": {notSeen, failed("2s")},
 	} {
 		if got := groupRow(group, findings); got != want {
