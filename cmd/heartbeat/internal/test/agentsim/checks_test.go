@@ -60,7 +60,7 @@ var guarantees = map[check]string{
 	verdictRight:      "A host that freezes for up to 4.5 s, or a group that is cut off for up to 4 s",
 	viewsConverge:     "Views converge after a partition heals",
 	minorityKnown:     "A node on the smaller side of a partition says so",
-	oneMajority:       "A member that has stopped forms no second majority",
+	oneMajority:       "does not give that side a majority while the other side has one",
 	majorityConnected: "If all members stopped together, most of them are enough",
 	readmitted:        "It is readmitted once it reaches most of the members that stayed",
 	readyAlone:        "If it reaches nobody, it is ready after 30 probe intervals",

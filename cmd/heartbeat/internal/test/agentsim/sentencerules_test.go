@@ -43,7 +43,7 @@ var causeRules = []sentenceRule{
 	says("silent", `(answer(?:s|ed)?) no probe`, seen(wasSilent)),
 	says("running", `it (runs|was running), but`, seen(ran)),
 	says("still-sent", `packets still (arrived) after`, seen(ran)),
-	says("can-send", `^status: .*which (can) still send`, orStoppedAtOnce(seen(ran))),
+	says("can-send", `^status: .*which (can) still send`, orStoppedLately(seen(ran))),
 	says("many-others", `^(?:log|step): .*(?:together with many others|many other members are silent)`, func(c claim) bool {
 		fine := func(h *host) bool { return h == c.teller || !c.troubled(c.teller, h, c.last(30)) }
 		return len(slices.DeleteFunc(slices.Clone(c.hosts), fine)) >= 2
@@ -148,8 +148,8 @@ var timeRules = []sentenceRule{
 	says("verdict-date-group", `^status: .*were declared failed .*ago`, datesVerdict),
 	says("leave-learned", `left gracefully; n\d+ learned of it`, func(c claim) bool {
 		when := c.dated(0)
-		when.to += 4 * tick // a node learns the most as it resumes, and the timeline has that only some ticks later
-		return c.was(leaving, c.about[0], span{0, when.to}) && !c.stayed(down, c.teller, when)
+		ranThen := !c.stayed(down, c.teller, when) || c.faultsChanged(when) // the timeline can miss a resumption
+		return c.was(leaving, c.about[0], span{0, when.to}) && ranThen
 	}),
 	says("leave-date", `left gracefully, at least`, func(c claim) bool {
 		return c.was(leaving, c.about[0], span{0, c.dated(0).to + 1})
@@ -159,15 +159,16 @@ var timeRules = []sentenceRule{
 	says("pause", `^why: .*was paused for ([\d.]+) s`, func(c claim) bool {
 		h, resumed := c.about[0], c.dated(3)
 		length, _ := bounds(c.match[1] + "s")
-		return c.was(starved, h, c.dated(5)) || slices.ContainsFunc(c.periods(stopped, h, nil), func(s span) bool {
+		matches := func(s span) bool {
 			excess := s.to - s.from - length
-			exact := resumed.overlaps(span{s.to - 3, s.to}) && excess < 2*c.slowness()
-			// The timeline joins two pauses if no sample falls between them.
-			pausedAgain := slices.ContainsFunc(c.Faults, func(f fault) bool {
-				return f.Kind == "pause" && slices.Contains(f.Hosts, h.index) && resumed.overlaps(span{f.At, f.At})
-			})
-			return excess > -1 && (exact || pausedAgain)
-		})
+			return resumed.overlaps(span{s.to - 3, s.to}) && excess > -1 && excess < 2*c.slowness()
+		}
+		// The timeline joins two pauses if no sample falls between them.
+		matchesFault := func(f fault) bool {
+			return (f.Kind == "pause" || f.Kind == "sleep") && slices.Contains(f.Hosts, h.index) && matches(span{f.At, f.At + f.For})
+		}
+		return c.was(starved, h, c.dated(5)) || slices.ContainsFunc(c.periods(stopped, h, nil), matches) ||
+			slices.ContainsFunc(c.Faults, matchesFault)
 	}),
 	says("incident-date", `^incident: first seen \S+ ago: .*ha(?:s|ve) failed`, func(c claim) bool {
 		return slices.ContainsFunc(c.about, func(h *host) bool { return c.missedByAny(h, c.dated(45)) })
@@ -184,7 +185,7 @@ func datesVerdict(c claim) bool {
 // A fault of links is named by its kind, and so is its end.
 var linkRules = []sentenceRule{
 	says("link-cut", `^status: .*(?:cannot reach each other|do not reach|the link between .* is broken)`,
-		orStoppedAtOnce(onEachLink(noUDP|lossy, 30))),
+		orStoppedLately(onEachLink(noUDP|lossy, 30))),
 	says("link-udp", `^status: UDP .* is blocked`, onEachLink(noUDP, 30)),
 	says("link-tcp", `^status: TCP .* is blocked`, onEachLink(noTCP, 30)),
 	says("link-mtu", `^status: large packets`, onEachLink(narrowed, 30)),
@@ -223,13 +224,11 @@ var endedFaults = map[string]condition{
 	"loss of large packets": narrowed, "packet loss": lossy, "delay": delayed,
 }
 
-// orStoppedAtOnce excuses a known defect: a host that goes silent just after its start seems to receive nothing.
-func orStoppedAtOnce(holds func(claim) bool) func(claim) bool {
+// orStoppedLately excuses a known defect: for two minutes, a host that has stopped can be taken for one that only sends.
+func orStoppedLately(holds func(claim) bool) func(claim) bool {
 	return func(c claim) bool {
-		return holds(c) || slices.ContainsFunc(c.about, func(h *host) bool {
-			justAfter := span{h.lastStart + 2, h.lastStart + 3}
-			return h.lastStart > c.last(120).from && c.was(off, h, justAfter)
-		})
+		stoppedLately := func(h *host) bool { return c.was(down, h, c.last(1)) && ran(c, nil, h, c.last(120)) }
+		return holds(c) || (strings.Contains(c.text, "can still send") && slices.ContainsFunc(c.about, stoppedLately))
 	}
 }
 
