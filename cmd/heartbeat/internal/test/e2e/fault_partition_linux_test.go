@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -27,10 +26,8 @@ func startBusyboxes(t *testing.T) *busyboxes {
 	p.env = []string{"COMPOSE_PROJECT_NAME=" + p.name}
 	p.must(time.Minute, "sh", "-c", `cp "$0" . && echo hello >index.html &&
 		tar -ch . $(ldd "$0" | grep -o '/[^ ]*') | docker import - "$1"`, busybox, p.name)
-	t.Cleanup(func() {
-		binary, _ := os.ReadFile(program)
-		p.docker("rmi", "--force", p.name, fmt.Sprintf("heartbeat-fault:%.6x", sha256.Sum256(binary)))
-	})
+	t.Cleanup(func() { p.docker("rmi", "--force", p.name) })
+	madeHelperImage.Store(true)
 	p.docker("network", "create", p.name+"-4")
 	t.Cleanup(func() { p.docker("network", "rm", p.name+"-4") })
 	p.docker("network", "create", "--ipv6", "--subnet", fmt.Sprintf("fd00:6b:%x::/64", uint16(os.Getpid())), p.name+"-6")

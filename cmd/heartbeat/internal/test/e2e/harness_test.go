@@ -8,6 +8,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -55,6 +57,19 @@ func TestMain(m *testing.M) {
 		}
 	}
 	m.Run()
+	removeHelperImage()
+}
+
+// madeHelperImage is set by tests of `fault partition`. They share that image, so none may remove it while others run.
+var madeHelperImage atomic.Bool
+
+func removeHelperImage() {
+	if !madeHelperImage.Load() {
+		return
+	}
+	binary, _ := os.ReadFile(program)
+	image := fmt.Sprintf("heartbeat-fault:%.6x", sha256.Sum256(binary))
+	_ = exec.Command("docker", "rmi", "--force", image).Run() // a test may have failed before it made the image
 }
 
 func need(t *testing.T, ok bool, what string) {
