@@ -61,11 +61,13 @@ func TestBlockedTCPIsOneProblem(t *testing.T) {
 }
 
 func TestDelayHidesNoLoss(t *testing.T) {
-	const timeline = "timeline: [{at: 0s, for: 5m, link: {from: n1..n3, to: n4..n6, both: true, delay: 110ms, loss: 15%}}]"
-	runSteady(t, 6, "10s", "network: {latency: 1ms}\n"+timeline, func(r linkRun) {
-		time.Sleep(time.Minute)
-		if incidents := r.status(t, 0).Incidents; !hasKind(incidents, "lossy") {
-			t.Errorf("status has the incidents %v", incidentKeys(incidents))
-		}
-	})
+	const fault = "for: 5m, link: {from: n1..n3, to: n4..n6, both: true, delay: 110ms, loss: 15%}"
+	for seed := range uint64(2) {
+		runLinks(t, 6, seed+1, "loss: 0%", fault, func(r linkRun) {
+			time.Sleep(time.Minute)
+			if incidents := r.status(t, 0).Incidents; !hasKind(incidents, "lossy") {
+				t.Errorf("seed %d: status has the incidents %v", seed+1, incidentKeys(incidents))
+			}
+		})
+	}
 }

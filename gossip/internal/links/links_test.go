@@ -157,3 +157,22 @@ func TestLargeSurveyKeepsOnlyTheWorstLinks(t *testing.T) {
 		t.Errorf("kept %+v", kept)
 	}
 }
+
+// Without this, ten nodes send a third more packets for as long as a delay lasts.
+func TestSlowLinkGetsNoLossTestWithoutASign(t *testing.T) {
+	m, _ := newMonitor()
+	m.cfg.ProbeTimeout = 400 * time.Millisecond
+	for _, c := range []struct {
+		rtt            time.Duration
+		expected, want bool
+	}{
+		{time.Millisecond, false, true},
+		{300 * time.Millisecond, false, false},
+		{300 * time.Millisecond, true, true},
+		{time.Second, true, false},
+	} {
+		if got := m.isWorthALossTest(c.rtt, c.expected); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
