@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This file stands in for a core's owner in TestModel and TestSWIM: the process, the network, memberlist and the prober.
+// This file stands in for a core's owner in TestModel and TestSWIM: its process, network, memberlist and prober.
 
 type status uint8
 

@@ -96,7 +96,7 @@ func (r rival) table(page string) (string, error) {
 	return text + fmt.Sprintf("\n%s, by `%s`.\n", version, r.command), nil
 }
 
-// headlineCell makes a value bold if all of its range is below the other's. A value that is no number stands for "never".
+// headlineCell makes a value bold if all of its range is below the other's. A value that is no number means "never".
 func headlineCell(value, other, unit string) string {
 	_, high, err := parseRange(value)
 	if err != nil {

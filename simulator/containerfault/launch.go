@@ -94,7 +94,7 @@ func (h *Host) launch(ctx context.Context, p *Partition, name string, rights doc
 	return attached, h.docker.Start(ctx, id)
 }
 
-// stopHelper removes the helper of target i, and takes its counts. It succeeds only if the helper has removed its rules.
+// stopHelper removes the helper of target i, and takes its counts. It succeeds only if the rules are gone.
 func (h *Host) stopHelper(ctx context.Context, p *Partition, i int) error {
 	s := &p.sides[i]
 	err := h.docker.Stop(ctx, p.helperName(i))

@@ -75,7 +75,7 @@ var examples = map[string]string{
 	"restart":   "restart: {node: n2, down: 1s}",
 }
 
-// TestEveryPlaceHasEveryFault guides the author of a new fault. The compiler cannot tell that a switch lacks a case, and
+// TestEveryPlaceHasEveryFault guides the author of a new fault. The compiler cannot see that a switch lacks a case, and
 // one missing case would hide the next from a test that only runs the fault. So this test reads the source.
 func TestEveryPlaceHasEveryFault(t *testing.T) {
 	reference := readSource(t, "../docs/reference/scenario.md")

@@ -224,7 +224,7 @@ var endedFaults = map[string]condition{
 	"loss of large packets": narrowed, "packet loss": lossy, "delay": delayed,
 }
 
-// orStoppedLately excuses a known defect: for two minutes, a host that has stopped can be taken for one that only sends.
+// orStoppedLately excuses a known defect: for two minutes, a stopped host can be taken for one that only sends.
 func orStoppedLately(holds func(claim) bool) func(claim) bool {
 	return func(c claim) bool {
 		stoppedLately := func(h *host) bool { return c.was(down, h, c.last(1)) && ran(c, nil, h, c.last(120)) }

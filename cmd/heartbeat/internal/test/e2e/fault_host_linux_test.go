@@ -22,7 +22,7 @@ import (
 // hostAddress is the address of a private engine's host that is no container's gateway.
 const hostAddress = "10.212.0.1"
 
-// privateEngine is a Docker engine in network, mount and PID namespaces of its own. Its network namespace is "the host".
+// privateEngine is a Docker engine in its own network, mount and PID namespaces. Its network namespace is "the host".
 type privateEngine struct {
 	pid int    // of the process that owns the namespaces
 	env string // DOCKER_HOST
