@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"heartbeat/gossip/internal/base/health"
@@ -160,19 +161,26 @@ func TestLargeSurveyKeepsOnlyTheWorstLinks(t *testing.T) {
 
 // Without this, ten nodes send a third more packets for as long as a delay lasts.
 func TestSlowLinkGetsNoLossTestWithoutASign(t *testing.T) {
-	m, _ := newMonitor()
-	m.cfg.ProbeTimeout = 400 * time.Millisecond
-	for _, c := range []struct {
-		rtt            time.Duration
-		expected, want bool
-	}{
-		{time.Millisecond, false, true},
-		{300 * time.Millisecond, false, false},
-		{300 * time.Millisecond, true, true},
-		{time.Second, true, false},
-	} {
-		if got := m.isWorthALossTest(c.rtt, c.expected); got != c.want {
-			t.Errorf("%+v: got %v", c, got)
+	synctest.Test(t, func(t *testing.T) {
+		view := viewOf(t, "n2")
+		time.Sleep(time.Hour) // a lost probe of a member that has just joined is no sign
+		for _, c := range []struct {
+			rtt                       time.Duration
+			lostProbe, expected, want bool
+		}{
+			{rtt: time.Millisecond, want: true},
+			{rtt: 300 * time.Millisecond, want: false},
+			{rtt: 300 * time.Millisecond, expected: true, want: true},
+			{rtt: 300 * time.Millisecond, lostProbe: true, want: true},
+			{rtt: time.Second, expected: true, want: false},
+			{rtt: time.Second, lostProbe: true, want: false},
+		} {
+			cfg := Config{ProbeInterval: time.Second, ProbeTimeout: 400 * time.Millisecond}
+			m := Component(idleHost{view: view}, cfg).API.(*Monitor)
+			m.noteProbe("n2", c.rtt, !c.lostProbe)
+			if got := m.isWorthALossTest(c.rtt, c.expected); got != c.want {
+				t.Errorf("%+v: got %v", c, got)
+			}
 		}
-	}
+	})
 }
