@@ -169,6 +169,9 @@ func manualSteps(t *testing.T, page string) []manualStep {
 
 // outputPattern matches whole output. "..." stands for any text. Spacing, ages, times, fencing tokens and measured
 // values may differ; so may the node that suspects another. Other names, addresses, states and counts may not.
+//
+// An age does not match "now". Otherwise the README's kill could overtake the gossip about its victim's join, which
+// then counts as a refutation.
 func outputPattern(shown string) *regexp.Regexp {
 	variable := regexp.MustCompile(`^([\d-]+T[\d:.]+Z,?|\d\d:\d\d:[\d.]+|\d{10,}|[+\[]?\d+\.\d+[s,]?)$`)
 	shown = regexp.MustCompile(`\d+s ago`).ReplaceAllString(shown, "AGE ")
@@ -177,7 +180,7 @@ func outputPattern(shown string) *regexp.Regexp {
 	for _, word := range strings.Fields(shown) {
 		switch {
 		case word == "AGE":
-			word = `(now|[\w.]+ ago)`
+			word = `[\w.]+ ago`
 		case variable.MatchString(word):
 			word = `\S*\d\S*`
 		default:
