@@ -20,8 +20,8 @@ import (
 
 var (
 	program  = flag.String("heartbeat", "bin/heartbeat", "the `binary` to measure")
-	duration = flag.Duration("duration", 500*time.Millisecond, "length of one measurement")
-	rounds   = flag.Int("rounds", 5, "pairs of measurements per row; the pair with the median ratio is shown")
+	duration = flag.Duration("duration", 300*time.Millisecond, "length of one measurement")
+	rounds   = flag.Int("rounds", 15, "pairs of measurements per row; the pair with the median ratio is shown")
 	clients  = flag.Int("clients", 16, "concurrent clients, each with one request in flight")
 	bareFile = flag.String("serve", "", "internal: be the bare HTTP server for this `file`")
 )

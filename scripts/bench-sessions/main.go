@@ -5,6 +5,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -243,24 +244,33 @@ func measureScale(n int) (s scale, err error) {
 	return scale{s.cpu / d, s.wall / d, s.restart / d, s.peak / b, s.restored / b, s.disk / b}, err
 }
 
-func growth() error {
+// growthRound is one measurement of both sizes.
+type growthRound [2]scale
+
+func (g growthRound) ratio() float64 { return float64(g[1].cpu) / float64(g[0].cpu) }
+
+func growth() (err error) {
+	counts := [2]int{*count, 10 * *count}
+	all := make([]growthRound, *rounds)
+	for round := range all {
+		for i, n := range counts {
+			if all[round][i], err = measureScale(n); err != nil {
+				return err
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b growthRound) int { return cmp.Compare(a.ratio(), b.ratio()) })
+	median := all[(*rounds-1)/2]
 	fmt.Println("\nPer session. Memory is the owner's peak resident size above idle, in bytes")
 	fmt.Println("sessions  CPU to open  wall to open  restart  memory  after restart  disk")
-	var sizes []scale
-	counts := []int{*count, 10 * *count}
-	for _, n := range counts {
-		s, err := measureScale(n)
-		if err != nil {
-			return err
-		}
-		fmt.Printf("%8d  %11v  %12v  %7v  %6d  %13d  %4d\n", n, s.cpu, s.wall, s.restart, s.peak, s.restored, s.disk)
-		sizes = append(sizes, s)
+	for i, s := range median {
+		fmt.Printf("%8d  %11v  %12v  %7v  %6d  %13d  %4d\n", counts[i], s.cpu, s.wall, s.restart, s.peak, s.restored, s.disk)
 	}
-	ratio := float64(sizes[1].cpu) / float64(sizes[0].cpu)
-	fmt.Printf("CPU per session grows by a factor of %.2f, target 1.5 %s\n", ratio, verdict(ratio <= 1.5))
+	fmt.Printf("CPU per session grows by a factor of %.2f (%.2f-%.2f), target 1.5 %s\n",
+		median.ratio(), all[0].ratio(), all[*rounds-1].ratio(), verdict(median.ratio() <= 1.5))
 	// Fewer sessions share the fixed cost of the shards and of the replication in flight.
 	for i, target := range []int64{1250, 1000} {
-		most := max(sizes[i].peak, sizes[i].restored)
+		most := max(median[i].peak, median[i].restored)
 		fmt.Printf("memory with %d sessions is at most %d, target %d %s\n", counts[i], most, target, verdict(most <= target))
 	}
 	return nil
