@@ -107,6 +107,12 @@ func (n *node) observe(in Input, effects []Effect) {
 		n.reached["effect "+reflect.TypeOf(e).Name()]++
 		n.checkEffect(e)
 	}
+	// A step first applies what is due, so a verdict can precede an answer that arrives at its very deadline.
+	if call, ok := in.(RollCall); ok {
+		for _, name := range call.Answering {
+			n.about(name).missedAt = 0
+		}
+	}
 }
 
 func (n *node) record(in Input) {
@@ -134,6 +140,9 @@ func (n *node) record(in Input) {
 		controlled := in.ControlsAsked == 0 || 2*in.ControlsAnswered > in.ControlsAsked
 		if !in.Answered && !in.Refused && !controlled { // rule 3: such a probe proves nothing
 			return
+		}
+		if c, _ := n.core.Case(in.Subject); in.Answered && m.missedAt != 0 && in.Incarnation < c.Incarnation {
+			return // the probe is older than the isolation check's suspicion
 		}
 		m.probed(in.Answered, n.now)
 		if !in.Answered {
@@ -175,9 +184,6 @@ func (n *node) record(in Input) {
 				c, _ := n.core.Case(name)
 				m.accusation(c.Incarnation, n.now)
 			}
-		}
-		for _, name := range in.Answering {
-			n.about(name).missedAt = 0
 		}
 	case Doubt:
 		n.about(in.Subject).doubters = append(n.about(in.Subject).doubters, in.Witness)
@@ -241,7 +247,8 @@ func (n *node) checkUnreachable(member Member) {
 	if n.marked(m) {
 		return
 	}
-	n.require(m.silentAt != 0, "rule 4: %s is unreachable without a silent probe", member.Name)
+	silent := m.silentAt != 0 || m.missedAt != 0 // an isolation check is a probe too
+	n.require(silent, "rule 4: %s is unreachable without a silent probe", member.Name)
 	if !n.inPair() {
 		a := m.accusation(member.Incarnation, n.now)
 		n.checkQuorum(member.Name, a, a.witnesses)
@@ -311,9 +318,12 @@ func (n *node) checkVerdict(m *observed, c Change) {
 		n.require(n.now-m.finalAt <= v.Patience, "rule 8: the final probe of %s ended long ago, at %v", name, m.finalAt)
 		n.checkQuorum(name, a, c.By)
 	case "mass_failure":
-		n.require(n.marked(m), "rule 14: no round has marked %s", name)
+		foundSilent := m.silentAt >= m.suspectedAt // the verdict may have waited long for a confirming probe
+		n.require(n.marked(m) || foundSilent, "rule 14: no round has marked %s", name)
 		n.require(n.now-n.oracle.silenceAt <= v.ProbeInterval, "rule 14: no probe of this node confirms the roll")
-		n.require(n.now-m.answeredAt >= v.Silence-2*v.ProbeInterval, "rules 2 and 14: %s answered at %v", name, m.answeredAt)
+		listedDefect := foundSilent && n.loss[n.id] >= heavyLoss // "Wrong verdicts and outages" in guarantees.md
+		n.require(n.now-m.answeredAt >= v.Silence-2*v.ProbeInterval || listedDefect,
+			"rules 2 and 14: %s answered at %v", name, m.answeredAt)
 	case "suspicion_timeout":
 		n.require(m.reportedAt != 0, "rule 9: memberlist did not report %s", name)
 		heldSince := m.reportedAt
