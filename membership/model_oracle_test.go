@@ -28,6 +28,7 @@ type observed struct {
 	silentAt    time.Duration // in any probe of this node since that answer
 	finalAt     time.Duration // in a final probe since that answer
 	finals      int           // silent final probes since it became suspect
+	outdated    bool          // that answer was to a probe from before the present suspicion
 	doubters    []string
 	accusations map[uint32]*accusation
 }
@@ -76,8 +77,13 @@ func (m *observed) accusation(inc uint32, now time.Duration) *accusation {
 
 func (m *observed) probed(answered bool, now time.Duration) {
 	if m.silentAt = now; answered {
-		m.answeredAt, m.silentAt, m.finalAt = now, 0, 0
+		m.answeredAt, m.silentAt, m.finalAt, m.outdated = now, 0, 0, false
 	}
+}
+
+// answeredSinceCheck reports whether an answer has ended the member's silence in an isolation check.
+func (m *observed) answeredSinceCheck() bool {
+	return m.answeredAt > m.missedAt && m.silentAt == 0 && !m.outdated
 }
 
 func (n *node) require(ok bool, format string, args ...any) {
@@ -141,10 +147,10 @@ func (n *node) record(in Input) {
 		if !in.Answered && !in.Refused && !controlled { // rule 3: such a probe proves nothing
 			return
 		}
-		if c, _ := n.core.Case(in.Subject); in.Answered && m.missedAt != 0 && in.Incarnation < c.Incarnation {
-			return // the probe is older than the isolation check's suspicion
-		}
+		c, _ := n.core.Case(in.Subject)
+		outdated := in.Answered && in.Incarnation < c.Incarnation && !m.answeredSinceCheck()
 		m.probed(in.Answered, n.now)
+		m.outdated = outdated
 		if !in.Answered {
 			n.oracle.silenceAt = n.now
 		}
@@ -236,19 +242,19 @@ func (n *node) checkQuorum(name string, a *accusation, witnesses nameSet) {
 }
 
 // marked reports whether a round can have marked the member: a page has just come, or this node has found it silent.
-func (n *node) marked(m *observed) bool {
+// The mark may be older by the given wait.
+func (n *node) marked(m *observed, wait time.Duration) bool {
 	latest := max(n.oracle.pageAt, m.silentAt)
-	return latest != 0 && n.now-latest <= 4*n.cfg.Verdicts.ProbeInterval
+	return latest != 0 && n.now-latest <= 4*n.cfg.Verdicts.ProbeInterval+wait
 }
 
 func (n *node) checkUnreachable(member Member) {
 	m := n.about(member.Name)
 	n.reached[n.profile+": unreachable"]++
-	if n.marked(m) {
+	if n.marked(m, 0) {
 		return
 	}
-	silent := m.silentAt != 0 || m.missedAt != 0 // an isolation check is a probe too
-	n.require(silent, "rule 4: %s is unreachable without a silent probe", member.Name)
+	n.require(m.silentAt != 0, "rule 4: %s is unreachable without a silent probe", member.Name)
 	if !n.inPair() {
 		a := m.accusation(member.Incarnation, n.now)
 		n.checkQuorum(member.Name, a, a.witnesses)
@@ -318,10 +324,9 @@ func (n *node) checkVerdict(m *observed, c Change) {
 		n.require(n.now-m.finalAt <= v.Patience, "rule 8: the final probe of %s ended long ago, at %v", name, m.finalAt)
 		n.checkQuorum(name, a, c.By)
 	case "mass_failure":
-		foundSilent := m.silentAt >= m.suspectedAt // the verdict may have waited long for a confirming probe
-		n.require(n.marked(m) || foundSilent, "rule 14: no round has marked %s", name)
+		n.require(n.marked(m, v.EngineTimeout), "rule 14: no round has marked %s", name) // a confirmation can take so long
 		n.require(n.now-n.oracle.silenceAt <= v.ProbeInterval, "rule 14: no probe of this node confirms the roll")
-		listedDefect := foundSilent && n.loss[n.id] >= heavyLoss // "Wrong verdicts and outages" in guarantees.md
+		listedDefect := m.finalAt != 0 && n.loss[n.id] >= heavyLoss // "Wrong verdicts and outages" in guarantees.md
 		n.require(n.now-m.answeredAt >= v.Silence-2*v.ProbeInterval || listedDefect,
 			"rules 2 and 14: %s answered at %v", name, m.answeredAt)
 	case "suspicion_timeout":
@@ -349,7 +354,7 @@ func (n *node) checkVerdict(m *observed, c Change) {
 	case "cut_off":
 		n.require(m.missedAt != 0, "rules 2 and 10: %s answered the isolation check", name)
 		n.require(n.now-m.missedAt >= n.cfg.LongestSuspicion, "rule 10: %s is silent only since %v", name, m.missedAt)
-		n.require(m.answeredAt <= m.missedAt || m.silentAt != 0, "rules 2 and 10: %s answered a probe at %v", name, m.answeredAt)
+		n.require(!m.answeredSinceCheck(), "rules 2 and 10: %s answered a probe at %v", name, m.answeredAt)
 	case "unreliable":
 		n.require(v.Probation > 0 && len(c.By) >= 2, "rule 11: %v put %s on probation", c.By, name)
 		for _, witness := range c.By {
