@@ -269,9 +269,19 @@ func growth() (err error) {
 	fmt.Printf("CPU per session grows by a factor of %.2f (%.2f-%.2f), target 1.5 %s\n",
 		median.ratio(), all[0].ratio(), all[*rounds-1].ratio(), verdict(median.ratio() <= 1.5))
 	// Fewer sessions share the fixed cost of the shards and of the replication in flight.
-	for i, target := range []int64{1250, 1000} {
-		most := max(median[i].peak, median[i].restored)
-		fmt.Printf("memory with %d sessions is at most %d, target %d %s\n", counts[i], most, target, verdict(most <= target))
+	for i, n := range counts {
+		target := int64(1000)
+		if n < 1_000_000 {
+			target = 1250
+		}
+		var peaks []int64
+		for _, round := range all {
+			peaks = append(peaks, max(round[i].peak, round[i].restored))
+		}
+		slices.Sort(peaks)
+		peak := peaks[(*rounds-1)/2]
+		fmt.Printf("memory with %d sessions is %d (%d-%d), target %d %s\n",
+			n, peak, peaks[0], peaks[*rounds-1], target, verdict(peak <= target))
 	}
 	return nil
 }
