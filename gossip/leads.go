@@ -46,7 +46,7 @@ func (n *Node) leaders() map[string]string {
 	return leaders
 }
 
-// HandOverLeads prepares the node to stop: it acquires no more leads, and asks its leaders to hand over wherever
+// HandOverLeads prepares the node to stop: it withdraws its candidates, and asks its leaders to hand over wherever
 // another candidate can take over. It returns the leads that were not released before ctx ended.
 func (n *Node) HandOverLeads(ctx context.Context) (unreleased []string) {
 	return n.election().HandOver(ctx)

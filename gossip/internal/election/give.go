@@ -16,6 +16,7 @@ type giving struct {
 	term       uint64 // the fencing token of the lease; 0 if unknown
 	next, last time.Duration
 	sent       bool
+	vacated    bool          // a response has shown a row without this attempt; an empty row confirms no release
 	done       chan struct{} // closed when the voters have agreed
 }
 

@@ -9,30 +9,14 @@ import (
 	"heartbeat/gossip/internal/election/lead"
 )
 
-// HandOver prepares the node to stop. It acquires no more leads, asks its leaders to hand over wherever another
+// HandOver prepares the node to stop. It withdraws its candidates, asks its leaders to hand over wherever another
 // candidate can take over, and waits until the voters have the releases or ctx ends. It returns the leads that it has
 // asked for and that are still held.
 //
 // A lead without a successor and a running job stay, because their holders can resume them after a restart.
 func (k *Manager) HandOver(ctx context.Context) (unreleased []string) {
-	k.mu.Lock()
-	k.stopping = true
-	leads := slices.ContainsFunc(k.wants, func(w *Want) bool { return w.held.Number != 0 })
-	k.mu.Unlock()
-	if !leads {
-		return nil
-	}
-	list := k.List(ctx)
-	asked := map[uint64]string{}
-	k.mu.Lock()
-	for _, w := range k.wants {
-		i := slices.IndexFunc(list.Answers, func(a lead.Answer) bool { return a.Lead == w.lease.Lead })
-		if w.held.Number != 0 && i >= 0 && list.Decided && hasSuccessor(list.Answers[i], k.cfg.Name) {
-			w.ask("", "the agent is stopping")
-			asked[w.held.Number] = w.lease.Lead
-		}
-	}
-	k.mu.Unlock()
+	k.stopCandidates()
+	asked := k.askLeaders(ctx)
 	for {
 		unreleased = nil
 		k.mu.Lock()
@@ -42,11 +26,64 @@ func (k *Manager) HandOver(ctx context.Context) (unreleased []string) {
 				unreleased = append(unreleased, name)
 			}
 		}
+		done := len(unreleased) == 0 && !k.awaitsVoters()
 		k.mu.Unlock()
-		if slices.Sort(unreleased); len(unreleased) == 0 || !wait.For(ctx, 20*time.Millisecond) {
+		if done || !wait.For(ctx, 20*time.Millisecond) {
+			slices.Sort(unreleased)
 			return unreleased
 		}
 	}
+}
+
+// stopCandidates withdraws every attempt that waits for a lead, and prevents new ones.
+func (k *Manager) stopCandidates() {
+	defer k.worker.Nudge()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.stopping = true
+	for _, w := range k.wants {
+		if !w.lease.Waiting() {
+			continue
+		}
+		c := w.lease.Give("")
+		c.End = lead.Released
+		if w.opts.Fence {
+			c.End = lead.Unfenced
+		}
+		k.withdraw(c)
+		k.give(k.now(), c, 0)
+	}
+}
+
+// askLeaders asks the leaders that have a successor to hand over. It returns their leads, by attempt.
+func (k *Manager) askLeaders(ctx context.Context) map[uint64]string {
+	k.mu.Lock()
+	leads := slices.ContainsFunc(k.wants, func(w *Want) bool { return w.held.Number != 0 })
+	k.mu.Unlock()
+	if !leads {
+		return nil
+	}
+	list := k.List(ctx)
+	asked := map[uint64]string{}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, w := range k.wants {
+		i := slices.IndexFunc(list.Answers, func(a lead.Answer) bool { return a.Lead == w.lease.Lead })
+		if w.held.Number != 0 && i >= 0 && list.Decided && hasSuccessor(list.Answers[i], k.cfg.Name) {
+			w.ask("", "the agent is stopping")
+			asked[w.held.Number] = w.lease.Lead
+		}
+	}
+	return asked
+}
+
+// awaitsVoters reports whether a release is unanswered, although the voters can answer it.
+//
+// In a rollout, a Raft leader can stop just after it has proposed a grant, which its successor commits a second or two
+// later. If the candidate has stopped by then, nobody uses or releases the lease.
+func (k *Manager) awaitsVoters() bool {
+	unanswered := slices.ContainsFunc(k.givings, func(g giving) bool { return !g.vacated })
+	return unanswered && k.voters.Current != nil && !k.majorityDown()
 }
 
 func hasSuccessor(a lead.Answer, self string) bool {

@@ -409,6 +409,11 @@ func (k *Manager) answered(now time.Duration, a lead.Answer) {
 			w.ask(a.Successor, a.Successor+" has a higher priority, or reaches the voters faster")
 		}
 	}
+	for i, g := range k.givings {
+		if g.claim.Lead == a.Lead && g.claim.Number != a.Row.Number {
+			k.givings[i].vacated = true
+		}
+	}
 	k.givings = slices.DeleteFunc(k.givings, func(g giving) bool { return g.claim.Lead == a.Lead && g.answered(a) })
 	k.refuse(now, a)
 }

@@ -131,6 +131,8 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 			} else {
 				answers = append(answers, v.answer(now, c.Lead))
 			}
+		case c.Free && v.backlog() > 0: // a grant to this attempt may be in the log, and the release must follow it
+			propose = append(propose, c)
 		case c.Free:
 			answers = append(answers, v.answer(now, c.Lead)) // already released
 		default:

@@ -96,6 +96,9 @@ func (l *Lease) Resume(now time.Duration, h Held) {
 // Attempt returns the number of the current attempt, or 0 between attempts.
 func (l *Lease) Attempt() uint64 { return l.number }
 
+// Waiting reports whether an attempt has begun, and is not known to have been granted.
+func (l *Lease) Waiting() bool { return l.number != 0 && l.term == 0 }
+
 // Next returns when to call Tick.
 func (l *Lease) Next() time.Duration {
 	if l.term > 0 {

@@ -1,0 +1,81 @@
+package election
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"heartbeat/gossip/internal/election/lead"
+)
+
+// withdrawCandidate stops a candidate as `lead run` does, which waits only briefly for the voters.
+func withdrawCandidate(t *testing.T, w *Want, number uint64) {
+	w.End()
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	_ = w.keeper.Release(ctx, "db", number, "") // the manager keeps trying
+}
+
+// The delays cover each step of a grant, from the first claim to the response. They fall between two steps, because
+// the cluster reorders simultaneous messages. A release that overtakes its claim needs a node that still runs: see
+// TestGrantToAWithdrawnCandidatePassesOn.
+func TestStoppedCandidateBlocksNoLead(t *testing.T) {
+	const number = 101
+	for _, tt := range []struct{ raftLeaderStops, callerStopsFirst bool }{
+		{false, false}, {false, true}, {true, false}, {true, true},
+	} {
+		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
+			for delay := time.Millisecond / 2; delay < 50*time.Millisecond; delay += 3 * time.Millisecond {
+				withVoters(t, func(t *testing.T, c *cluster) {
+					first := c.campaign("n6", lead.Terms{})
+					c.release(first, next(t, first, Got, time.Second), lead.Released)
+					raftLeader, n4 := c.raftLeader(), c.nodes["n4"]
+					for _, voter := range []string{"n1", "n2", "n3"} {
+						c.nodes[voter].uplink.Store(int64(10 * time.Millisecond))
+					}
+
+					w := want(t, n4, "db", Options{Resume: lead.Held{Number: number}})
+					time.Sleep(delay)
+					if tt.raftLeaderStops {
+						c.kill(raftLeader)
+					}
+					if tt.callerStopsFirst || n4.Holds("db") {
+						withdrawCandidate(t, w, number)
+					}
+					n4.HandOver(t.Context())
+					c.kill("n4")
+
+					got := next(t, c.campaign("n5", lead.Terms{}), Got, time.Minute)
+					if !got.Released {
+						t.Errorf("stopped after %v: n5 had to wait for the lease of %s", delay, got.Previous)
+					}
+				})
+			}
+		})
+	}
+}
+
+func TestCandidateStopsAtOnceIfNothingCanBeGranted(t *testing.T) {
+	for name, prepare := range map[string]func(*cluster){
+		"another node leads": func(c *cluster) { next(c.t, c.campaign("n5", lead.Terms{}), Got, time.Second) },
+		"no node has led":    func(*cluster) {},
+		"the voters are down": func(c *cluster) {
+			c.kill("n1")
+			c.kill("n2")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withVoters(t, func(t *testing.T, c *cluster) {
+				prepare(c)
+				w := want(t, c.nodes["n4"], "db", Options{Wait: time.Minute})
+				time.Sleep(time.Second)
+				began := time.Now()
+				w.keeper.HandOver(t.Context())
+				if took := time.Since(began); took > 100*time.Millisecond {
+					t.Errorf("the stop took %v", took)
+				}
+			})
+		})
+	}
+}
