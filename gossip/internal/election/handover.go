@@ -10,13 +10,19 @@ import (
 )
 
 // HandOver prepares the node to stop. It withdraws its candidates, asks its leaders to hand over wherever another
-// candidate can take over, and waits until the voters have the releases or ctx ends. It returns the leads that it has
-// asked for and that are still held.
+// candidate can take over, and waits until the voters have the releases or ctx ends. A Raft leader then passes that
+// role on. HandOver returns the leads that it has asked for and that are still held.
 //
 // A lead without a successor and a running job stay, because their holders can resume them after a restart.
 func (k *Manager) HandOver(ctx context.Context) (unreleased []string) {
 	k.stopCandidates()
-	asked := k.askLeaders(ctx)
+	unreleased = k.awaitReleases(ctx, k.askLeaders(ctx))
+	k.resign(ctx)
+	return unreleased
+}
+
+// awaitReleases waits until the voters have all releases. It returns the leads in asked that are still held.
+func (k *Manager) awaitReleases(ctx context.Context, asked map[uint64]string) (unreleased []string) {
 	for {
 		unreleased = nil
 		k.mu.Lock()
@@ -79,11 +85,40 @@ func (k *Manager) askLeaders(ctx context.Context) map[uint64]string {
 
 // awaitsVoters reports whether a release is unanswered, although the voters can answer it.
 //
-// In a rollout, a Raft leader can stop just after it has proposed a grant, which its successor commits a second or two
-// later. If the candidate has stopped by then, nobody uses or releases the lease.
+// A Raft leader can die just after it has proposed a grant, which its successor commits a second or two later. If the
+// candidate has stopped by then, nobody uses or releases the lease.
 func (k *Manager) awaitsVoters() bool {
 	unanswered := slices.ContainsFunc(k.givings, func(g giving) bool { return !g.vacated })
 	return unanswered && k.voters.Current != nil && !k.majorityDown()
+}
+
+// resignTime bounds the delay of a stop if the successor does not respond, for example because it stops too.
+const resignTime = 250 * time.Millisecond
+
+// resign transfers Raft leadership. Without that, nothing is granted for a second or two after a Raft leader has
+// stopped, and a rollout that is faster than an election can stop one Raft leader after the other.
+func (k *Manager) resign(ctx context.Context) {
+	resigned := false
+	k.mu.Lock()
+	k.bench.guard(k.now(), func() error {
+		resigned = k.bench.voter.Resign()
+		return nil
+	})
+	k.mu.Unlock()
+	if !resigned {
+		return
+	}
+	k.worker.Nudge()
+	ctx, cancel := context.WithTimeout(ctx, resignTime)
+	defer cancel()
+	for wait.For(ctx, 5*time.Millisecond) {
+		k.mu.Lock()
+		leads := k.bench.voter != nil && k.bench.voter.Standing().Leads
+		k.mu.Unlock()
+		if !leads {
+			return
+		}
+	}
 }
 
 func hasSuccessor(a lead.Answer, self string) bool {

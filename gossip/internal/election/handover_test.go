@@ -3,6 +3,7 @@ package election
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -76,6 +77,37 @@ func TestCandidateStopsAtOnceIfNothingCanBeGranted(t *testing.T) {
 					t.Errorf("the stop took %v", took)
 				}
 			})
+		})
+	}
+}
+
+func TestStoppingRaftLeaderLeavesASuccessor(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		for i := range 6 { // a rollout that always hits the Raft leader, and is faster than an election
+			raftLeader := c.raftLeader()
+			c.nodes[raftLeader].HandOver(t.Context())
+			c.kill(raftLeader)
+			w := c.campaign(fmt.Sprint("n", 4+i%2), lead.Terms{})
+			c.release(w, next(t, w, Got, 800*time.Millisecond), lead.Released) // an election takes 0.9 s or more
+			c.start(raftLeader)
+			time.Sleep(500 * time.Millisecond)
+		}
+	})
+}
+
+func TestRaftLeaderWithoutASuccessorStops(t *testing.T) {
+	for silence, within := range map[time.Duration]time.Duration{0: resignTime, 3 * time.Second: 0} {
+		withVoters(t, func(t *testing.T, c *cluster) {
+			raftLeader := c.nodes[c.raftLeader()]
+			followers := slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(name string) bool { return name == raftLeader.name })
+			c.kill(followers[0])
+			time.Sleep(silence)
+			c.kill(followers[1])
+			began := time.Now()
+			raftLeader.HandOver(t.Context())
+			if took := time.Since(began); took > within {
+				t.Errorf("a follower was silent for %v, and the stop took %v", silence, took)
+			}
 		})
 	}
 }

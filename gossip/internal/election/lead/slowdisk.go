@@ -43,15 +43,9 @@ func (v *Voter) Saving(took time.Duration) []Out {
 
 // offerLeadership asks the next follower to campaign: at once, or if it can commit within a time that is not 0.
 func (v *Voter) offerLeadership(within time.Duration) []Out {
-	w := &v.disk
-	var active []Member
-	for _, m := range v.table.Members {
-		if at, ok := w.heard[m.ID]; ok && w.ticks-at <= activeTicks {
-			active = append(active, m)
-		}
-	}
-	if len(active) <= len(v.table.Members)/2 {
-		return nil // a successor would need this voter too
+	w, active := &v.disk, v.successors()
+	if len(active) == 0 {
+		return nil
 	}
 	to := active[w.attempts%len(active)]
 	w.attempts, w.nextTransfer = w.attempts+1, w.ticks+transferTicks
