@@ -21,7 +21,8 @@ func (k *Manager) HandOver(ctx context.Context) (unreleased []string) {
 	return unreleased
 }
 
-// awaitReleases waits until the voters have all releases. It returns the leads in asked that are still held.
+// awaitReleases waits until the voters have all releases, unless most voters are down, as in the stop of a whole
+// cluster. It returns the leads in asked that are still held.
 func (k *Manager) awaitReleases(ctx context.Context, asked map[uint64]string) (unreleased []string) {
 	for {
 		unreleased = nil
@@ -32,7 +33,8 @@ func (k *Manager) awaitReleases(ctx context.Context, asked map[uint64]string) (u
 				unreleased = append(unreleased, name)
 			}
 		}
-		done := len(unreleased) == 0 && !k.awaitsVoters()
+		pending := len(unreleased) > 0 || k.awaitsVoters()
+		done := !pending || k.majorityDown()
 		k.mu.Unlock()
 		if done || !wait.For(ctx, 20*time.Millisecond) {
 			slices.Sort(unreleased)
@@ -69,13 +71,13 @@ func (k *Manager) askLeaders(ctx context.Context) map[uint64]string {
 	if !leads {
 		return nil
 	}
-	list := k.List(ctx)
+	list, up := k.List(ctx), k.node.Up()
 	asked := map[uint64]string{}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, w := range k.wants {
 		i := slices.IndexFunc(list.Answers, func(a lead.Answer) bool { return a.Lead == w.lease.Lead })
-		if w.held.Number != 0 && i >= 0 && list.Decided && hasSuccessor(list.Answers[i], k.cfg.Name) {
+		if w.held.Number != 0 && i >= 0 && list.Decided && hasSuccessor(list.Answers[i], k.cfg.Name, up) {
 			w.ask("", "the agent is stopping")
 			asked[w.held.Number] = w.lease.Lead
 		}
@@ -83,13 +85,13 @@ func (k *Manager) askLeaders(ctx context.Context) map[uint64]string {
 	return asked
 }
 
-// awaitsVoters reports whether a release is unanswered, although the voters can answer it.
+// awaitsVoters reports whether the voters have yet to answer a release.
 //
 // A Raft leader can die just after it has proposed a grant, which its successor commits a second or two later. If the
 // candidate has stopped by then, nobody uses or releases the lease.
 func (k *Manager) awaitsVoters() bool {
 	unanswered := slices.ContainsFunc(k.givings, func(g giving) bool { return !g.vacated })
-	return unanswered && k.voters.Current != nil && !k.majorityDown()
+	return unanswered && k.voters.Current != nil
 }
 
 // resignTime bounds the delay of a stop if the successor does not respond, for example because it stops too.
@@ -121,12 +123,14 @@ func (k *Manager) resign(ctx context.Context) {
 	}
 }
 
-func hasSuccessor(a lead.Answer, self string) bool {
+// hasSuccessor needs the live members, because the voters remember a candidate for a lease after it has stopped.
+func hasSuccessor(a lead.Answer, self string, up []string) bool {
 	if a.Record != nil && a.Record.Run.Term != 0 {
 		return false
 	}
 	set := eligible(a)
 	return slices.ContainsFunc(a.Waiting, func(node string) bool {
-		return node != self && (len(set) == 0 || slices.Contains(set, node))
+		isEligible := len(set) == 0 || slices.Contains(set, node)
+		return node != self && isEligible && slices.Contains(up, node)
 	})
 }

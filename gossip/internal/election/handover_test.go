@@ -111,3 +111,36 @@ func TestRaftLeaderWithoutASuccessorStops(t *testing.T) {
 		})
 	}
 }
+
+func TestLeaderIsNotAskedToHandOverToAStoppedCandidate(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		w := c.campaign("n4", lead.Terms{})
+		next(t, w, Got, time.Second)
+		next(t, c.campaign("n5", lead.Terms{}), Waiting, time.Second)
+		c.nodes["n5"].HandOver(t.Context())
+		c.kill("n5")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if held := w.keeper.HandOver(ctx); held != nil {
+			t.Errorf("asked for %v", held)
+		}
+	})
+}
+
+func TestLeaderStopsWhenTheVotersHaveStopped(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		w := c.campaign("n4", lead.Terms{})
+		next(t, w, Got, time.Second)
+		next(t, c.campaign("n5", lead.Terms{}), Waiting, time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		done := make(chan []string)
+		go func() { done <- w.keeper.HandOver(ctx) }()
+		next(t, w, Asked, time.Second)
+		c.kill("n1")
+		c.kill("n2")
+		if held := <-done; ctx.Err() != nil || !slices.Equal(held, []string{"db"}) {
+			t.Errorf("unreleased: %v; timeout: %v", held, ctx.Err())
+		}
+	})
+}
