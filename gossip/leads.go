@@ -47,8 +47,8 @@ func (n *Node) leaders() map[string]string {
 }
 
 // HandOverLeads prepares the node to stop: it withdraws its candidates, acquires no more leads, and asks its leaders to
-// hand over wherever another candidate can take over. It waits for the voters until ctx ends, unless most of them are
-// down. A Raft leader then passes that role on. It returns the leads that were not released in time.
+// hand over wherever another candidate can take over. A Raft leader then passes that role on. It returns the leads that
+// were not released before ctx ended.
 func (n *Node) HandOverLeads(ctx context.Context) (unreleased []string) {
 	return n.election().HandOver(ctx)
 }

@@ -21,8 +21,7 @@ func (k *Manager) HandOver(ctx context.Context) (unreleased []string) {
 	return unreleased
 }
 
-// awaitReleases waits until the voters have all releases, unless most voters are down, as in the stop of a whole
-// cluster. It returns the leads in asked that are still held.
+// awaitReleases waits until the voters have all releases. It returns the leads in asked that are still held.
 func (k *Manager) awaitReleases(ctx context.Context, asked map[uint64]string) (unreleased []string) {
 	for {
 		unreleased = nil
@@ -33,8 +32,7 @@ func (k *Manager) awaitReleases(ctx context.Context, asked map[uint64]string) (u
 				unreleased = append(unreleased, name)
 			}
 		}
-		pending := len(unreleased) > 0 || k.awaitsVoters()
-		done := !pending || k.majorityDown()
+		done := len(unreleased) == 0 && !k.awaitsVoters()
 		k.mu.Unlock()
 		if done || !wait.For(ctx, 20*time.Millisecond) {
 			slices.Sort(unreleased)
@@ -71,13 +69,17 @@ func (k *Manager) askLeaders(ctx context.Context) map[uint64]string {
 	if !leads {
 		return nil
 	}
-	list, up := k.List(ctx), k.node.Up()
+	list := k.List(ctx)
 	asked := map[uint64]string{}
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	// When a whole cluster stops, the last Raft leader still answers for a moment, but it can commit no release.
+	if !list.Decided || k.majorityDown() {
+		return nil
+	}
 	for _, w := range k.wants {
 		i := slices.IndexFunc(list.Answers, func(a lead.Answer) bool { return a.Lead == w.lease.Lead })
-		if w.held.Number != 0 && i >= 0 && list.Decided && hasSuccessor(list.Answers[i], k.cfg.Name, up) {
+		if w.held.Number != 0 && i >= 0 && hasSuccessor(list.Answers[i], k.cfg.Name) {
 			w.ask("", "the agent is stopping")
 			asked[w.held.Number] = w.lease.Lead
 		}
@@ -85,13 +87,13 @@ func (k *Manager) askLeaders(ctx context.Context) map[uint64]string {
 	return asked
 }
 
-// awaitsVoters reports whether the voters have yet to answer a release.
+// awaitsVoters reports whether a release is unanswered, although the voters can answer it.
 //
 // A Raft leader can die just after it has proposed a grant, which its successor commits a second or two later. If the
 // candidate has stopped by then, nobody uses or releases the lease.
 func (k *Manager) awaitsVoters() bool {
 	unanswered := slices.ContainsFunc(k.givings, func(g giving) bool { return !g.vacated })
-	return unanswered && k.voters.Current != nil
+	return unanswered && k.voters.Current != nil && !k.majorityDown()
 }
 
 // resignTime bounds the delay of a stop if the successor does not respond, for example because it stops too.
@@ -123,14 +125,12 @@ func (k *Manager) resign(ctx context.Context) {
 	}
 }
 
-// hasSuccessor needs the live members, because the voters remember a candidate for a lease after it has stopped.
-func hasSuccessor(a lead.Answer, self string, up []string) bool {
+func hasSuccessor(a lead.Answer, self string) bool {
 	if a.Record != nil && a.Record.Run.Term != 0 {
 		return false
 	}
 	set := eligible(a)
 	return slices.ContainsFunc(a.Waiting, func(node string) bool {
-		isEligible := len(set) == 0 || slices.Contains(set, node)
-		return node != self && isEligible && slices.Contains(up, node)
+		return node != self && (len(set) == 0 || slices.Contains(set, node))
 	})
 }

@@ -112,35 +112,56 @@ func TestRaftLeaderWithoutASuccessorStops(t *testing.T) {
 	}
 }
 
-func TestLeaderIsNotAskedToHandOverToAStoppedCandidate(t *testing.T) {
+func TestLastLeaderOfAStoppingClusterIsNotAskedToHandOver(t *testing.T) {
 	withVoters(t, func(t *testing.T, c *cluster) {
 		w := c.campaign("n4", lead.Terms{})
 		next(t, w, Got, time.Second)
 		next(t, c.campaign("n5", lead.Terms{}), Waiting, time.Second)
-		c.nodes["n5"].HandOver(t.Context())
-		c.kill("n5")
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		raftLeader := c.raftLeader()
+		for _, name := range []string{"n1", "n2", "n3"} {
+			if name != raftLeader {
+				c.kill(name)
+			}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		if held := w.keeper.HandOver(ctx); held != nil {
-			t.Errorf("asked for %v", held)
+			t.Errorf("waited for the release of %v", held)
 		}
 	})
 }
 
-func TestLeaderStopsWhenTheVotersHaveStopped(t *testing.T) {
-	withVoters(t, func(t *testing.T, c *cluster) {
-		w := c.campaign("n4", lead.Terms{})
-		next(t, w, Got, time.Second)
-		next(t, c.campaign("n5", lead.Terms{}), Waiting, time.Second)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		done := make(chan []string)
-		go func() { done <- w.keeper.HandOver(ctx) }()
-		next(t, w, Asked, time.Second)
-		c.kill("n1")
-		c.kill("n2")
-		if held := <-done; ctx.Err() != nil || !slices.Equal(held, []string{"db"}) {
-			t.Errorf("unreleased: %v; timeout: %v", held, ctx.Err())
-		}
-	})
+// A node that restarts looks like one that has stopped, but it returns in time to take over or to vote.
+func TestHandOverOutlastsARestart(t *testing.T) {
+	for name, nodes := range map[string]struct{ downBefore, downDuring []string }{
+		"of the successor": {downBefore: []string{"n5"}},
+		"of most voters":   {downDuring: []string{"n1", "n2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withVoters(t, func(t *testing.T, c *cluster) {
+				w := c.campaign("n4", lead.Terms{})
+				got := next(t, w, Got, time.Second)
+				next(t, c.campaign("n5", lead.Terms{}), Waiting, time.Second)
+				for _, name := range nodes.downBefore {
+					c.kill(name)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				defer cancel()
+				done := make(chan []string, 1)
+				go func() { done <- w.keeper.HandOver(ctx) }()
+				next(t, w, Asked, time.Second)
+				for _, name := range nodes.downDuring {
+					c.kill(name)
+				}
+				time.Sleep(time.Second)
+				for _, name := range slices.Concat(nodes.downBefore, nodes.downDuring) {
+					c.start(name)
+				}
+				c.release(w, got, lead.Released)
+				if held := <-done; held != nil {
+					t.Errorf("gave up on %v", held)
+				}
+			})
+		})
+	}
 }
