@@ -18,6 +18,11 @@ func withdrawCandidate(t *testing.T, w *Want, number uint64) {
 	_ = w.keeper.Release(ctx, "db", number, "") // the manager keeps trying
 }
 
+func (c *cluster) followers() []string {
+	raftLeader := c.raftLeader()
+	return slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(name string) bool { return name == raftLeader })
+}
+
 // The delays cover each step of a grant, from the first claim to the response. They fall between two steps, because
 // the cluster reorders simultaneous messages. A release that overtakes its claim needs a node that still runs: see
 // TestGrantToAWithdrawnCandidatePassesOn.
@@ -61,9 +66,15 @@ func TestCandidateStopsAtOnceIfNothingCanBeGranted(t *testing.T) {
 	for name, prepare := range map[string]func(*cluster){
 		"another node leads": func(c *cluster) { next(c.t, c.campaign("n5", lead.Terms{}), Got, time.Second) },
 		"no node has led":    func(*cluster) {},
-		"the voters are down": func(c *cluster) {
-			c.kill("n1")
-			c.kill("n2")
+		"both followers are down": func(c *cluster) {
+			for _, name := range c.followers() {
+				c.kill(name)
+			}
+		},
+		"the Raft leader and a follower are down": func(c *cluster) {
+			for _, name := range []string{c.raftLeader(), c.followers()[0]} {
+				c.kill(name)
+			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -98,8 +109,7 @@ func TestStoppingRaftLeaderLeavesASuccessor(t *testing.T) {
 func TestRaftLeaderWithoutASuccessorStops(t *testing.T) {
 	for silence, within := range map[time.Duration]time.Duration{0: resignTime, 3 * time.Second: 0} {
 		withVoters(t, func(t *testing.T, c *cluster) {
-			raftLeader := c.nodes[c.raftLeader()]
-			followers := slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(name string) bool { return name == raftLeader.name })
+			raftLeader, followers := c.nodes[c.raftLeader()], c.followers()
 			c.kill(followers[0])
 			time.Sleep(silence)
 			c.kill(followers[1])
@@ -117,12 +127,24 @@ func TestLastLeaderOfAStoppingClusterIsNotAskedToHandOver(t *testing.T) {
 		w := c.campaign("n4", lead.Terms{})
 		next(t, w, Got, time.Second)
 		next(t, c.campaign("n5", lead.Terms{}), Waiting, time.Second)
-		raftLeader := c.raftLeader()
-		for _, name := range []string{"n1", "n2", "n3"} {
-			if name != raftLeader {
-				c.kill(name)
-			}
+		for _, name := range c.followers() {
+			c.kill(name)
 		}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		if held := w.keeper.HandOver(ctx); held != nil {
+			t.Errorf("waited for the release of %v", held)
+		}
+	})
+}
+
+func TestLeaderIsNotAskedToHandOverToAnIneligibleCandidate(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		terms := lead.Terms{Eligible: true}
+		w := c.campaign("n4", terms)
+		next(t, c.campaign("n5", terms), Waiting, time.Second)
+		c.write("n6", 0, setEligible("n4"))
+		next(t, w, Got, lead.DefaultLease)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		if held := w.keeper.HandOver(ctx); held != nil {
