@@ -35,12 +35,14 @@ duration: 10s
 expect: [{detected: {max: 4s}}, {false_positives: {max: 0}}]`)
 }
 
+// With the default number of retransmissions, a node of upstream memberlist misses n6's return in about one run of 300,
+// and then waits for its next state exchange.
 func TestMixedCluster(t *testing.T) {
 	run := runOnce(t, `cluster: {nodes: 6, upstream: n4..n6, encryption: true, join: {converged: true}}
 network: {latency: 1ms}
 timeline: [{at: 1s, for: 25s, pause: {node: n2, machine: true}}, {at: 40s, restart: {node: n6, down: 20s}}]
 duration: 80s
-expect: [{detected: {max: 20s}}, {converged: 15s}]`)
+expect: [{detected: {max: 20s}}, {converged: 15s}]`, "gossip.retransmit_mult=10")
 	plain := map[string]bool{}
 	for _, e := range run.Examples {
 		if e.Subject == "n2" {
