@@ -313,6 +313,7 @@ func TestStrangerAtTheAddressOfAFailedAccuserGetsNoGossip(t *testing.T) {
 		if nodes[0].Self().Incarnation == accused.Incarnation {
 			t.Fatal("n1 did not receive the accusation")
 		}
+		time.Sleep(4 * pollInterval) // gossip that was sent before the verdicts is still in flight
 		stranger := startOther(t, "stranger", int(nodes[3].Self().Addr.Port()), unedited)
 		for i := range 10 {
 			if _, err := nodes[0].UpdateTags(t.Context(), map[string]string{"k": fmt.Sprint(i)}, nil); err != nil {
