@@ -138,6 +138,28 @@ func TestLastLeaderOfAStoppingClusterIsNotAskedToHandOver(t *testing.T) {
 	})
 }
 
+// The followers still count as up. The former Raft leader still lists the successor, but can commit no release.
+func TestLeaderIsNotAskedToHandOverWhileMostVotersHang(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		w := c.campaign("n4", lead.Terms{})
+		next(t, w, Got, time.Second)
+		next(t, c.campaign("n5", lead.Terms{}), Waiting, time.Second)
+		for _, name := range c.followers() {
+			c.deafen(name)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		for w.keeper.List(ctx).Decided { // waits a second for the followers
+			if ctx.Err() != nil {
+				t.Fatal("the Raft leader has not stepped down")
+			}
+		}
+		if held := w.keeper.HandOver(ctx); held != nil {
+			t.Errorf("waited for the release of %v", held)
+		}
+	})
+}
+
 func TestLeaderIsNotAskedToHandOverToAnIneligibleCandidate(t *testing.T) {
 	withVoters(t, func(t *testing.T, c *cluster) {
 		terms := lead.Terms{Eligible: true}
