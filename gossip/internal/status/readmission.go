@@ -3,7 +3,6 @@ package status
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
 const (
@@ -12,6 +11,8 @@ const (
 		"as the cluster; session releases and events --failed-for are on hold"
 	// missingCommand also lists the missing members that are not in the view.
 	missingCommand = "heartbeat force-leave --state failed --dry-run"
+	// maxNamed is how many names still make a readable command.
+	maxNamed = 20
 )
 
 // ReadmissionHeadline names the members that the surveying node waits for after a stop, or returns "". Only an operator
@@ -32,13 +33,13 @@ func (s *Survey) ReadmissionHeadline() string {
 	}
 	slices.Sort(missing)
 	missing = slices.Compact(missing)
-	var commands []string
+	command := "heartbeat force-leave" // without a majority, it accepts only names
 	for _, name := range missing {
-		commands = append(commands, "heartbeat force-leave "+shellWord(name))
+		command += " " + shellWord(name)
 	}
-	if len(commands) > leastFolded {
-		commands = []string{"heartbeat force-leave --state failed"}
+	if len(missing) > maxNamed {
+		command = "heartbeat force-leave $(" + missingCommand + ")"
 	}
 	return fmt.Sprintf("waiting since a stop for %s, which may still be running; "+
-		"only if known to be gone for good, run: %s", someOf(missing), strings.Join(commands, "; "))
+		"only if known to be gone for good, run: %s", someOf(missing), command)
 }

@@ -113,7 +113,8 @@ func (a *app) forceLeaveMany(c *cli.Context, api *httpapi.Client) error {
 		return err
 	}
 	if len(names) > 0 {
-		if err := a.warnWithoutMajority(c.Context, api); err != nil {
+		unnamed := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(c.Args().Slice(), name) })
+		if err := a.checkMajority(c.Context, api, unnamed && !c.Bool("dry-run")); err != nil {
 			return err
 		}
 	}

@@ -1,35 +1,12 @@
-//go:build unix
-
 package e2e
 
-import (
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
-	"testing"
-)
+import "testing"
 
-func TestCleanUpRecipeSparesAMinority(t *testing.T) {
+func TestMinorityForcesOutOnlyNamedMembers(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../../../docs/operate/cluster.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(page), "### Remove many hosts")
-	recipe := strings.TrimPrefix(strings.Split(section, "```")[1], "sh")
-	agents := startCluster(t, 3, "NODE_TAGS=condition=degraded") // a tag must not pass for the condition
+	agents := startCluster(t, 3)
 	n1 := agents[0]
-	cleanUp := func() string {
-		cmd := exec.Command("sh", "-c", recipe)
-		cmd.Env = []string{"HEARTBEAT_ADDRESS=" + n1.api, "PATH=" + filepath.Dir(program) + ":" + os.Getenv("PATH")}
-		out, err := cmd.Output()
-		if err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		return string(out)
-	}
-	wantIn(t, cleanUp(), "removed from the member list")
+	wantIn(t, n1.succeed("force-leave", "--prune", "--older-than", "1h", "spot-*"), "0 members")
 	for _, a := range agents {
 		if err := a.stop(); err != nil {
 			t.Fatal(err)
@@ -37,9 +14,11 @@ func TestCleanUpRecipeSparesAMinority(t *testing.T) {
 	}
 	n1.start() // the others have outlived it, so they may be running
 	eventually(t, n1.shows("no majority", "status"))
-	if out := cleanUp(); out != "" {
-		t.Errorf("the recipe has run on a minority: %s", out)
+	for _, selection := range []string{"--state=failed", "n*"} {
+		_, errs, code := heartbeat(t, nil, "force-leave", selection, "--api", n1.api)
+		if wantIn(t, errs, "nobody was forced out", "name each host"); code != 1 {
+			t.Errorf("force-leave %s exits with %d", selection, code)
+		}
 	}
-	_, errs, _ := heartbeat(t, nil, "force-leave", "--state", "failed", "--api", n1.api)
-	wantIn(t, errs, "may be running")
+	wantIn(t, n1.succeed("force-leave", "n2", "n3"), "2 members marked as left")
 }

@@ -24,7 +24,7 @@ func TestMostMembersSufficeAfterAFullStop(t *testing.T) {
 	}
 	n1, n2 := agents[0], agents[1]
 	n1.start()
-	eventually(t, n1.says(1, "status", "waiting since a stop for n2", "heartbeat force-leave n3\n\n"))
+	eventually(t, n1.says(1, "status", "waiting since a stop for n2", "heartbeat force-leave n2 n3\n\n"))
 	n2.start()
 	eventually(t, n1.says(0, "status", "no problems"))
 }
@@ -50,7 +50,7 @@ func TestCommandOfStatusEndsTheWaitOfALoneNode(t *testing.T) {
 			a.crash()
 		}
 	})
-	eventually(t, n1.says(1, "status", "waiting since a stop for n2", "--state failed"))
+	eventually(t, n1.says(1, "status", "waiting since a stop for n2", "force-leave n2 n3 n4 n5"))
 	wantIn(t, n1.succeed("force-leave", "--dry-run", "n2", "n3"), "n2\nn3\n")
 	wantIn(t, n1.succeed("force-leave", "--older-than", "1h"), "0 members")
 	n1.obey()
