@@ -140,9 +140,6 @@ func (a *app) listTasks(c *cli.Context) error {
 	case len(list.Problems) == 0:
 		a.note("no tasks are declared; see docs/features/tasks.md")
 	}
-	for _, warning := range list.Warnings {
-		a.note("%s; give the key a value or remove it, then run systemctl reload heartbeat-tasks", clean(warning))
-	}
 	var problems []error
 	if len(list.Problems) > 0 {
 		problems = append(problems, errors.New("these declarations were not loaded; fix them, then run systemctl reload heartbeat-tasks:\n"+

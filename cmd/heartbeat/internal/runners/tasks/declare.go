@@ -74,8 +74,6 @@ func (r *runner) report(now time.Time) httpapi.TaskReport {
 	all, self := r.supervisors(), httpapi.ReportedTask{Name: HealthService, Kind: "runner"}
 	if list := r.list(); len(list.Problems) > 0 {
 		self.Failure = invalidDeclarations
-	} else if len(list.Warnings) > 0 {
-		self.Failure = fmt.Sprintf("%.160s", list.Warnings[0]) // heartbeat tasks lists all
 	}
 	if len(all) > 0 || self.Failure != "" {
 		report.Tasks = append(report.Tasks, self)

@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,52 +35,29 @@ func (p *parser) empty(t *Task, key string, at *yaml.Node, partly bool) {
 	switch e := (emptyKey{key, p.Place(at), partly}); {
 	case slices.Contains(t.kind.required, key):
 		p.Wrong(at, "%s: %s; %s", t, e, emptyAdvice)
-	case key == "user" || slices.Contains(t.kind.guards, key):
+	case t.isGuard(e):
 		p.Wrong(at, "%s: %s; %s, or remove it", t, e, emptyAdvice)
 	default:
 		t.empty = append(t.empty, e)
 	}
 }
 
-// hazard says what the task does because the key is ignored; "" if it only gets a harmless default.
-func (t *Task) hazard(e emptyKey) string {
+// isGuard reports whether the task would lose a protection, or do something else than intended, without the value.
+func (t *Task) isGuard(e emptyKey) bool {
 	switch {
-	case e.key == "dir":
-		return "it runs in / as " + cmp.Or(t.user, "the runner's user, usually root")
-	case e.key == "timezone":
-		return "it runs in each host's own time zone"
-	case e.key == "command":
-		return "nothing is reloaded when the file changes"
-	case t.kind != hook:
-	case e.key == "tag" && e.partly: // all tags must match, but only one entry of the other lists
-		return "it runs for all events that have the other tags"
-	case !e.partly && slices.Contains([]string{"kind", "state", "name", "tag", "service"}, e.key):
-		return "it runs for events with any " + e.key
+	case slices.Contains([]string{"user", "dir", "timezone", "command"}, e.key):
+		return true
+	case t.kind == hook && slices.Contains([]string{"kind", "state", "name", "service"}, e.key):
+		return !e.partly // only one entry of these filters must match, so the others still restrict the events
 	}
-	return ""
+	return slices.Contains(t.kind.guards, e.key)
 }
 
 // Warnings describes each key that was ignored.
 func (d Declarations) Warnings() (all []string) {
 	for _, t := range d.Tasks {
 		for _, e := range t.empty {
-			effect := ""
-			if hazard := t.hazard(e); hazard != "" {
-				effect = ", so " + hazard
-			}
-			all = append(all, fmt.Sprintf("%s: %s: %s, which is ignored%s; %s, or remove it", e.place, t, e, effect, emptyAdvice))
-		}
-	}
-	return all
-}
-
-// hazards describes the ignored keys that the cluster's status warns about.
-func (d Declarations) hazards() (all []string) {
-	for _, t := range d.Tasks {
-		for _, e := range t.empty {
-			if hazard := t.hazard(e); hazard != "" {
-				all = append(all, fmt.Sprintf("%s: %s, so %s", t, e, hazard))
-			}
+			all = append(all, fmt.Sprintf("%s: %s: %s, which is ignored; %s, or remove it", e.place, t, e, emptyAdvice))
 		}
 	}
 	return all

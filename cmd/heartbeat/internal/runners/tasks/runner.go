@@ -41,8 +41,6 @@ type Listing struct {
 	Tasks []Status `json:"tasks"`
 	// Problems are those of the declarations that the runner could not load when it started.
 	Problems []string `json:"problems,omitempty"`
-	// Warnings are about empty keys that change what a loaded task does.
-	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Failing returns the names of the failing tasks.
@@ -85,7 +83,6 @@ type runner struct {
 	mu       sync.Mutex
 	tasks    map[string]*supervisor // written with changing and mu
 	problems []string
-	warnings []string
 }
 
 // Run runs the declared tasks until quit ends, and then stops them. An invalid declaration does not keep others from
@@ -185,7 +182,7 @@ func (r *runner) finishJobs() {
 func (r *runner) list() Listing {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l := Listing{Tasks: []Status{}, Problems: r.problems, Warnings: r.warnings}
+	l := Listing{Tasks: []Status{}, Problems: r.problems}
 	for _, name := range slices.Sorted(maps.Keys(r.tasks)) {
 		s := r.tasks[name].status(time.Now())
 		s.User = cmp.Or(s.User, ownName())
@@ -242,7 +239,6 @@ func (r *runner) apply(ctx context.Context, declared Declarations, since time.Ti
 	c.Stopped = slices.Sorted(maps.Keys(removed))
 	r.stop(slices.Concat(c.Stopped, c.Restarted))
 	r.mu.Lock()
-	r.warnings = declared.hazards()
 	maps.DeleteFunc(r.tasks, func(name string, _ *supervisor) bool { return removed[name] != nil })
 	r.mu.Unlock()
 	for _, t := range start {

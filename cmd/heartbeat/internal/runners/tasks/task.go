@@ -65,7 +65,7 @@ var (
 	hook = &kind{
 		section: "hooks", name: "hook", command: []string{"events"}, fixed: []string{"--reconnect", "--run"},
 		hidden: []string{"reconnect", "run", "format", "since", "last"},
-		keys:   []string{"command"}, required: []string{"command"}, guards: []string{"failed_for"},
+		keys:   []string{"command"}, required: []string{"command"}, guards: []string{"failed_for", "tag"},
 	}
 	releaser = &kind{
 		section: "releasers", name: "releaser", command: []string{"sessions", "watch"}, fixed: []string{"--release"},

@@ -37,10 +37,12 @@ func TestConfigCheckOfTasks(t *testing.T) {
 		want string
 	}{
 		{`leaders: {a: {command: ["true"], priority: }}`, 0, "leader a: priority is empty, which is ignored"},
-		{`hooks: {a: {command: ["true"], kind: []}}`, 0, "hook a: kind is empty, which is ignored"},
-		{`hooks: {a: {command: ["true"], service: ""}}`, 0, "hook a: service is empty, which is ignored"},
-		{`hooks: {a: {command: ["true"], tag: [""]}}`, 0, "so it runs for events with any tag"},
-		{`jobs: {a: {command: ["true"], schedule: "@daily", dir: }}`, 0, "so it runs in / as the runner's user, usually root"},
+		{`hooks: {a: {command: ["true"], kind: []}}`, 2, "hook a: kind is empty; is a variable unset?"},
+		{`hooks: {a: {command: ["true"], service: ""}}`, 2, "hook a: service is empty; is a variable unset?"},
+		{`hooks: {a: {command: ["true"], tag: [a=b, ""]}}`, 2, "hook a: tag has an empty entry"},
+		{`jobs: {a: {command: ["true"], schedule: "@daily", dir: }}`, 2, "job a: dir is empty; is a variable unset?"},
+		{`jobs: {a: {command: ["true"], schedule: "@daily", timezone: }}`, 2, "job a: timezone is empty"},
+		{`templates: {a: {file: /f, text: x, command: []}}`, 2, "template a: command is empty"},
 		{`leaders: {a: {command: ["true"], fence: }}`, 2, "leader a: fence is empty; is a variable unset?"},
 		{`leaders: {a: {command: ["true"], service: ""}}`, 2, "leader a: service is empty; is a variable unset?"},
 		{`leaders: {a: {command: ["true"], track_interface: [lo, ""]}}`, 2, "track_interface has an empty entry"},

@@ -49,21 +49,6 @@ func TestTaskProblems(t *testing.T) {
 				t.Errorf("%d reloads, want the first and two repairs", len(reloads))
 			}
 		},
-		"empty keys": func(t *testing.T) {
-			a := voter(t, "9s")
-			job := `jobs: {j: {command: ["true"], schedule: "` + notDue() + `", dir: }}`
-			_, file, control := startRunner(t, a, job)
-			reload := func(text string) {
-				atOnce(t, func() error { return os.WriteFile(file, []byte(text), 0o600) })
-				atOnce(t, a.says(0, "tasks reload"+control))
-			}
-			eventually(t, a.says(1, "status", "job j: dir is empty, so it runs in / as"))
-			atOnce(t, a.says(0, "tasks"+control, "scheduled", "dir is empty"))
-			reload(`hooks: {h: {command: ["true"], name: ""}}`)
-			eventually(t, a.says(1, "status", "hook h: name is empty, so it runs for events with any name"))
-			reload(`hooks: {h: {command: ["true"], retries: }}`)
-			eventually(t, a.reports())
-		},
 		"paused runner": func(t *testing.T) {
 			a := voter(t, "9s")
 			runner, _, control := startRunner(t, a, `hooks: {h: {command: ["true"]}}`)
