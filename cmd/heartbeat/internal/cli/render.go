@@ -79,6 +79,7 @@ type rendering struct {
 	warned   []string // the warnings of the last rendering
 	content  []byte   // of the last rendering
 	loaded   bool     // that content was written and reloaded
+	knownIn  string   // the run of the agent that last knew the template's services
 	drift    render.Drift
 	state    tasks.Report // for the cluster, if the last rendering lacked a service or the agent was not ready
 }
@@ -125,7 +126,7 @@ func (r *rendering) readTemplate() error {
 	if err != nil {
 		return usagef("%w", err)
 	}
-	r.template = parsed
+	r.template, r.knownIn = parsed, ""
 	return nil
 }
 
@@ -162,7 +163,13 @@ func (r *rendering) write(ctx context.Context, api *httpapi.Client) (event strin
 	if all.Incomplete {
 		return "", &failure{code: exitFailed, err: errors.New("the agent has just joined or resumed and may not know all instances yet, so the file is unchanged")}
 	}
-	result, err := r.template.Render(templateSource(ctx, api, all))
+	source := templateSource(ctx, api, all)
+	run, _, _ := strings.Cut(all.EventID, "-")
+	source.KnewServices = r.knownIn != "" && r.knownIn == run
+	result, err := r.template.Render(source)
+	if err == nil {
+		r.knownIn = run
+	}
 	r.state = lackedServices(result, all)
 	if len(result.Unknown) > 0 {
 		result.Warnings = append(result.Warnings, r.state.Blocked)

@@ -63,8 +63,8 @@ func (e *execution) functions() template.FuncMap {
 		"index":     index,
 
 		"quote":        quote,
-		"quoteShell":   e.singleQuote,
-		"quoteHAProxy": e.singleQuote,
+		"quoteShell":   e.quoteShell,
+		"quoteHAProxy": e.quoteHAProxy,
 		"quoteNginx":   e.quoteNginx,
 	}
 }

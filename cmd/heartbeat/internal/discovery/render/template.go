@@ -19,6 +19,9 @@ import (
 // Source is the cluster as one agent sees it.
 type Source struct {
 	Services []string
+	// KnewServices says that this run of the agent has listed the template's services before. Any that it lacks now
+	// were removed.
+	KnewServices bool
 	// Instances returns none for an unknown service. preferTag is the tag for zone preference, or empty.
 	Instances func(service, preferTag string) ([]httpapi.ServiceInstance, error)
 	Members   func() ([]httpapi.Member, error)
@@ -52,8 +55,8 @@ func Parse(name, text string) (*Template, error) {
 	return &Template{t}, nil
 }
 
-// Render executes the template. An empty service gets a placeholder, so that the rest of the file stays current. If
-// there is nothing else to keep current, Render fails instead.
+// Render executes the template. An empty service gets a placeholder, so that its former servers leave the file. If the
+// agent knows nothing that the template uses, Render fails instead.
 func (t *Template) Render(source Source) (Result, error) {
 	data := &snapshot{source: source, instances: map[lookup][]httpapi.ServiceInstance{}}
 	e := newExecution(data)
@@ -67,7 +70,7 @@ func (t *Template) Render(source Source) (Result, error) {
 		result.Down = slices.DeleteFunc(slices.Clone(empty), func(name string) bool { return e.unknown[name] })
 		problem := fmt.Sprintf("no instance of %s is serving", strings.Join(empty, " or "))
 		hint := fmt.Sprintf("to handle this in the template, write {{serving %q %q}}", empty[0], orEmpty)
-		if !data.hasOtherContent() {
+		if !data.knowsAnything() {
 			return Result{Unknown: result.Unknown, Down: result.Down}, errors.New(problem + ", so the file is unchanged; " + hint)
 		}
 		result.Missing = fmt.Errorf("%s, so the file has the unreachable placeholder %s; %s", problem, placeholder.Addr, hint)
@@ -99,14 +102,15 @@ type snapshot struct {
 
 type lookup struct{ service, preferTag string }
 
-// hasOtherContent reports whether the file depends on more than one service. An agent that knows no instance of any
-// of them has probably lost its cluster, and must not empty the whole file.
-func (s *snapshot) hasOtherContent() bool {
-	names, known := map[string]bool{}, false
-	for l, instances := range s.instances {
-		names[l.service], known = true, known || len(instances) > 0
+// knowsAnything reports whether the agent has something to say about the file's content. If it knows no instance of any
+// of the services, it may have restarted without its cluster, or a name is misspelled. Neither must empty the file.
+func (s *snapshot) knowsAnything() bool {
+	for _, instances := range s.instances {
+		if len(instances) > 0 {
+			return true
+		}
 	}
-	return len(names) > 1 && known || s.members != nil || s.listed
+	return s.source.KnewServices || s.members != nil || s.listed
 }
 
 // execution is the state of one pass over a template.

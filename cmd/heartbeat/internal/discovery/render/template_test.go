@@ -46,7 +46,7 @@ func TestTemplate(t *testing.T) {
 		{`{{index (serving "web") 2}}`, "", "out of range"},
 
 		{`{{range serving "db" "or-empty"}}x{{else}}none{{end}}`, "none", ""},
-		{`{{serving "admin"}}`, "", "no instance of admin is serving, so the file is unchanged"},
+		{`{{range serving "admin"}}{{.Addr}}{{end}}`, "224.0.0.0:1", "no instance of admin is serving, so the file has"},
 		{`{{serving "db"}}{{serving "cache"}}`, "", "cache or db is serving, so the file is unchanged"},
 		{`{{range serving "admin"}}{{.Addr}} {{.Weight}} {{end}}` + site(`{{.Addr}}`), "224.0.0.0:1 1 10.0.0.1:82", "placeholder"},
 		{`{{range serving "db"}}{{end}}{{len (serving "admin" "or-empty")}}`, "0", "placeholder"},
@@ -59,6 +59,8 @@ func TestTemplate(t *testing.T) {
 		{site(`{{quote .RawTags.q}} {{quoteShell .RawTags.q}}`), `"it's \"$x\" \\" 'it'\''s "$x" \'`, ""},
 		{site(`{{quoteNginx .RawTags.q}}`), `"it's \"_x\" \\"`, "cannot be quoted"},
 		{`{{quoteHAProxy "a\nb"}}`, `'a_b'`, "cannot be quoted"},
+		{`{{quoteHAProxy "%[env(X)]"}} {{quoteShell "5%"}}`, `'_[env(X)]' '5%'`, "cannot be quoted"},
+		{`{{quote "{{{env}} {a}"}}`, `"\u007b\u007b{env}} {a}"`, ""},
 
 		{`{{services | join ","}} {{len (split "," "")}}`, "admin,site,web 0", ""},
 		{`{{range members}}{{.Node}} {{.Host}} {{.Tags.role}}{{end}}`, "n1 10.0.0.1 a_b", "tag role:"},

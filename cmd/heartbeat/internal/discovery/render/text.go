@@ -80,14 +80,14 @@ func index(item reflect.Value, keys ...reflect.Value) (reflect.Value, error) {
 }
 
 // quote returns a string literal for JSON, YAML and TOML. encoding/json would leave DEL and NEL, which YAML rejects
-// or folds.
+// or folds. The result has no {{, because Traefik evaluates its files as Go templates.
 func quote(text string) string {
 	var out strings.Builder
-	for _, r := range text {
+	for i, r := range text {
 		switch {
 		case r == '"' || r == '\\':
 			out.WriteString(`\` + string(r))
-		case r <= 0xffff && !unicode.IsPrint(r):
+		case r <= 0xffff && !unicode.IsPrint(r), strings.HasPrefix(text[i:], "{{"):
 			fmt.Fprintf(&out, `\u%04x`, r)
 		default:
 			out.WriteRune(r)
@@ -96,8 +96,17 @@ func quote(text string) string {
 	return `"` + out.String() + `"`
 }
 
-func (e *execution) singleQuote(text string) string {
-	return "'" + strings.ReplaceAll(e.quotable(text, ""), "'", `'\''`) + "'"
+func singleQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+func (e *execution) quoteShell(text string) string { return singleQuote(e.quotable(text, "")) }
+
+// quoteHAProxy replaces %. HAProxy evaluates it after unquoting in the arguments that are log formats, such as a header's
+// value, and would keep the escape %% doubled in all others.
+func (e *execution) quoteHAProxy(text string) string {
+	if strings.Contains(text, "%") {
+		e.warn("quoteHAProxy replaces %%; to keep it in an argument that is not a log format, such as an ACL's, use quoteShell")
+	}
+	return singleQuote(e.quotable(text, "%"))
 }
 
 // quoteNginx replaces $, for which nginx has no escape.
