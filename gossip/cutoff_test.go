@@ -38,7 +38,7 @@ func onMachines(t *testing.T, test func(*testing.T, *machines)) {
 				_, err := n.Join(t.Context(), []string{fleetSeed})
 				must(t, err)
 			}
-			must(t, n.PostService(gossip.Service{Name: "web", Port: 80, State: gossip.ServicePassing}))
+			must(t, n.PostService(gossip.Service{Name: "web", Port: 80, State: gossip.ServicePassing, NoneIsAll: true}))
 		}
 		time.Sleep(time.Minute)
 		test(t, m)

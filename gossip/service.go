@@ -80,7 +80,10 @@ type Service struct {
 	Reason string
 	// Until is when a drain ends or a TTL check expires, to the second; zero means never.
 	Until time.Time
-	// NoneIsNone disables fail-open: failing instances get no traffic even if no healthy one is left.
+	// NoneIsAll enables fail-open: when no healthy instance is left, those that served last keep their traffic. It is
+	// for interchangeable instances only, because it also returns a primary that was demoted seconds ago.
+	NoneIsAll bool
+	// NoneIsNone overrides NoneIsAll. An Instance has exactly one of the two.
 	NoneIsNone bool
 	// MinHealthy is how many healthy instances the service needs in the whole cluster; the highest value of any
 	// instance counts. With 0, it needs half of the most that were healthy at one time. Fewer for a minute are a
@@ -173,9 +176,9 @@ func ValidateServices(all []Service) error {
 func (s Service) body() (service.Body, error) {
 	b := service.Body{
 		Name: s.Name, Addr: s.Addr, Host: strings.TrimSuffix(s.Host, "."), Port: s.Port, UDP: strings.EqualFold(s.Protocol, "udp"),
-		Weight: s.Weight, ZeroWeight: s.ZeroWeight, Tags: maps.Clone(s.Tags), NoneIsNone: s.NoneIsNone, CheckType: s.CheckType,
+		Weight: s.Weight, ZeroWeight: s.ZeroWeight, Tags: maps.Clone(s.Tags), CheckType: s.CheckType,
 		State: service.State(s.State), Since: s.Since, Reason: service.CleanReason(s.Reason), Until: s.Until,
-		MinHealthy: s.MinHealthy,
+		MinHealthy: s.MinHealthy, NoneIsNone: s.NoneIsNone || !s.NoneIsAll,
 	}
 	if s.ID != s.Name {
 		b.ID = s.ID

@@ -236,11 +236,11 @@ func TestLateNodeAgreesAboutInstancesWithoutAnAgent(t *testing.T) {
 func TestFailOpenCoversOnlyInstancesThatServed(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		owner := start(t, quick("n1"))
-		post(t, owner, Service{Name: "db", ID: "replica", Port: 1, State: ServiceFailing})
+		post(t, owner, Service{Name: "db", ID: "replica", Port: 1, State: ServiceFailing, NoneIsAll: true})
 		for _, state := range []ServiceState{ServicePassing, ServiceFailing} {
-			post(t, owner, Service{Name: "db", ID: "a", Port: 2, State: state})
-			post(t, owner, Service{Name: "db", ID: "b", Port: 3, State: state, Host: "db.test"})
-			post(t, owner, Service{Name: "db", ID: "spare", Port: 4, State: state, ZeroWeight: true})
+			post(t, owner, Service{Name: "db", ID: "a", Port: 2, NoneIsAll: true, State: state})
+			post(t, owner, Service{Name: "db", ID: "b", Port: 3, NoneIsAll: true, State: state, Host: "db.test"})
+			post(t, owner, Service{Name: "db", ID: "spare", Port: 4, NoneIsAll: true, State: state, ZeroWeight: true})
 		}
 		late := start(t, quick("n2"))
 		if _, err := late.Join(t.Context(), seedOf(owner)); err != nil {
@@ -249,5 +249,18 @@ func TestFailOpenCoversOnlyInstancesThatServed(t *testing.T) {
 		for _, n := range []*Node{owner, late} {
 			eventually(t, func() error { return wantServices(n, "db", "n1 failing+ n1 failing+ n1 failing n1 failing ") })
 		}
+	})
+}
+
+// The checks of the old and the new primary overlap, as when the old one's has not run since its demotion.
+func TestNoPrimaryGetsTrafficAfterAFailedSwitchover(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		n := start(t, quick("n1"))
+		for _, state := range []ServiceState{ServicePassing, ServiceFailing} {
+			post(t, n, Service{Name: "db", ID: "old", Port: 1, State: state})
+			post(t, n, Service{Name: "db", ID: "new", Port: 2, State: state})
+			time.Sleep(time.Second)
+		}
+		eventually(t, func() error { return wantServices(n, "db", "n1 failing n1 failing ") })
 	})
 }

@@ -60,7 +60,7 @@ Service discovery
   synchronized   a node that has joined and received all gossiped state; until
                  then it marks its list of services incomplete
   drain          stop new traffic to an instance or a node that keeps running
-  fail-open      list the instances that served last when none is healthy
+  fail-open      with none: all, list the instances that served last if none is healthy
   beat           a TTL check of a service, or a keepalive of a session
 
 Leader election

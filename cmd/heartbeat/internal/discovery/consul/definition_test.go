@@ -82,7 +82,7 @@ func TestConvert(t *testing.T) {
 	dir = t.TempDir()
 	write("converted.json", string(file))
 	files, err := services.ReadFiles(dir)
-	if err != nil || len(files.Services) != 4 || len(files.Notes) > 0 {
+	if err != nil || len(files.Services) != 4 {
 		t.Fatalf("%+v, %v", files, err)
 	}
 	web, db := files.Services[0], files.Services[1]

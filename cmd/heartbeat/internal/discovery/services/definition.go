@@ -54,7 +54,7 @@ var fields = []setting.Of[Definition]{
 	{Key: "pass", Kind: "int", Bounds: "1 to 64", Default: "2", Field: func(d *Definition) any { return &d.Pass }},
 	{Key: "fail", Kind: "int", Bounds: "1 to 64", Default: "3", Field: func(d *Definition) any { return &d.Fail }},
 	{Key: "min_healthy", Kind: "int", Bounds: "0 to 65535", Default: "0", Field: func(d *Definition) any { return &d.MinHealthy }},
-	{Key: "none", Kind: "choice", Bounds: "all or empty", Default: "all", Field: func(d *Definition) any { return &d.None }},
+	{Key: "none", Kind: "choice", Bounds: "all or empty", Default: "empty", Field: func(d *Definition) any { return &d.None }},
 }
 
 // checkFields are the scalar fields of a check.
@@ -91,7 +91,7 @@ func (d *Definition) service() gossip.Service {
 	s := gossip.Service{
 		Name: d.Name, Addr: d.Address, Port: uint16(d.Port), Weight: uint8(d.Weight), Tags: d.Tags,
 		ID: d.ID, Host: d.Host, Protocol: d.Protocol, ZeroWeight: d.Weight == 0,
-		State: gossip.ServiceStarting, NoneIsNone: d.None == "empty", MinHealthy: uint16(d.MinHealthy),
+		State: gossip.ServiceStarting, NoneIsAll: d.None == "all", MinHealthy: uint16(d.MinHealthy),
 	}
 	if len(d.Checks) > 0 {
 		s.CheckType = d.Checks[d.MainCheck()].Type()

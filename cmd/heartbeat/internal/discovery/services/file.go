@@ -37,8 +37,6 @@ type Files struct {
 	Ignored []string
 	// Missing is the directory if it does not exist.
 	Missing string
-	// Notes point out valid definitions that are probably mistakes.
-	Notes []config.Problem
 
 	from   map[string]string // file and line by instance ID
 	inline []string          // the IDs of the instances that the configuration file defines
@@ -168,7 +166,6 @@ func (f *Files) add(list []placed, problems []config.Problem) []config.Problem {
 	for _, d := range list {
 		f.from[d.id()] = d.place
 		f.Services = append(f.Services, d.Definition)
-		f.Notes = append(f.Notes, d.notes...)
 	}
 	return nil
 }
@@ -177,7 +174,6 @@ func (f *Files) add(list []placed, problems []config.Problem) []config.Problem {
 type placed struct {
 	Definition
 	place string
-	notes []config.Problem
 }
 
 // parse reads the services of a file: one, or a list of them.
@@ -215,8 +211,7 @@ func parseTree(w *config.Walker, root *yaml.Node) ([]placed, []config.Problem) {
 			r.Wrong(node, "instance %s is already defined in line %d; give each its own id", d.id(), first)
 		}
 		lines[d.id()] = node.Line
-		list = append(list, placed{d, r.Place(node), r.notes})
-		r.notes = nil
+		list = append(list, placed{d, r.Place(node)})
 	}
 	return list, r.Problems
 }
@@ -224,7 +219,6 @@ func parseTree(w *config.Walker, root *yaml.Node) ([]placed, []config.Problem) {
 // reader turns the tree of one file into services.
 type reader struct {
 	*config.Walker
-	notes []config.Problem // about the current service
 }
 
 func (r *reader) service(node *yaml.Node) Definition {
@@ -246,9 +240,6 @@ func (r *reader) service(node *yaml.Node) Definition {
 	return d
 }
 
-var errNotStrict = errors.New("if this command exits with 1, the instance keeps its traffic with a warning: " +
-	"set strict: true to fail it, or strict: false for a Nagios plugin")
-
 func (r *reader) checks(node *yaml.Node) []check.Check {
 	if node.Kind != yaml.SequenceNode {
 		r.Wrong(node, "checks takes a list, each with a - before it, not %s", yamltext.KindOf(node))
@@ -268,7 +259,7 @@ func (r *reader) checks(node *yaml.Node) []check.Check {
 			"status":  func(n *yaml.Node) { c.Status = r.statusCodes(n) },
 		})
 		if given["run"] && !given["strict"] {
-			r.notes = append(r.notes, config.Problem{Source: r.Place(item), Err: errNotStrict})
+			c.Strict = true // most programs fail with exit code 1
 		}
 		if len(r.Problems) == before {
 			if err := c.Complete(); err != nil {

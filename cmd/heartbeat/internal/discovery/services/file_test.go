@@ -46,7 +46,7 @@ func web() Definition {
 		Checks: []check.Check{
 			{HTTP: "http://127.0.0.1:8080/healthz", Every: 2 * time.Second, Timeout: 500 * time.Millisecond,
 				Method: "HEAD", Status: []int{200, 301, 302}, Headers: map[string]string{"Host": "shop.example"}},
-			{Run: []string{"/usr/lib/check_disk", "-w", "10%"}, Every: time.Minute, Timeout: 5 * time.Second},
+			{Run: []string{"/usr/lib/check_disk", "-w", "10%"}, Strict: true, Every: time.Minute, Timeout: 5 * time.Second},
 			{TCP: "127.0.0.1:8080", Every: 2 * time.Second, Timeout: time.Second},
 		},
 	}

@@ -238,7 +238,7 @@ func (s *Services) refresh(svc *service) error {
 	}
 	if svc.well.Grade == health.Warning && was != health.Warning && (svc.beat == nil || svc.beat.Warning == "") {
 		s.log.Warn().Str("service", svc.id()).Str("reason", svc.well.Reason).
-			Msg("a check reports a warning, which does not stop traffic; set strict: true if exit code 1 is a failure")
+			Msg("a check reports a warning, which does not stop traffic")
 	}
 	drained := s.drained(svc)
 	if svc.wasDrained && !drained {

@@ -91,7 +91,7 @@ func sendHealth(ctx context.Context, agent func() (*httpapi.Client, error), h he
 		}
 		return err
 	}
-	if register { // a beat alone would register it with fail-open
+	if register { // up to 0.12.0, a beat alone would register it with fail-open
 		check := httpapi.ServiceCheck{TTL: healthTTL.String()}
 		err := api.RegisterService(ctx, httpapi.ServiceRegistration{Name: HealthService, None: "empty", Checks: []httpapi.ServiceCheck{check}})
 		if err != nil {

@@ -98,7 +98,9 @@ func (s *state) change(p *process, action int, rare bool) {
 	}
 	switch {
 	case !s.of[h.index].values[registered].is("true"):
-		web := httpapi.ServiceRegistration{Name: "web", Port: webPort, Checks: []httpapi.ServiceCheck{{TCP: "127.0.0.1:80"}}}
+		web := httpapi.ServiceRegistration{ // with fail-open, so that its rules are checked too
+			Name: "web", Port: webPort, None: "all", Checks: []httpapi.ServiceCheck{{TCP: "127.0.0.1:80"}},
+		}
 		write(registered, "true", func() (any, error) { return nil, p.api.RegisterService(ctx, web) })
 	case action == tag:
 		write(tag, text, func() (any, error) { return p.api.UpdateTags(ctx, map[string]string{"v": text}, nil) })

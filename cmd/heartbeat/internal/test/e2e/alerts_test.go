@@ -69,7 +69,7 @@ func (c *monitoredCluster) register(a *agent, service, host string, down *atomic
 	server.Start()
 	c.t.Cleanup(server.Close)
 	if err := a.client.RegisterService(c.t.Context(), httpapi.ServiceRegistration{
-		Name: service, Port: ln.Addr().(*net.TCPAddr).Port, Checks: []httpapi.ServiceCheck{{HTTP: server.URL, Every: "1s"}},
+		None: "all", Name: service, Port: ln.Addr().(*net.TCPAddr).Port, Checks: []httpapi.ServiceCheck{{HTTP: server.URL, Every: "1s"}},
 	}); err != nil {
 		c.t.Fatal(err)
 	}

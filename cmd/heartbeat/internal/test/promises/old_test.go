@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -56,9 +57,15 @@ func TestOldServiceDefinitions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, lost := range lostJSON(t, read(t, old("f3e54e8/definitions.json")), now) {
+	for _, lost := range lostJSON(t, oldDefinitions(t, "f3e54e8"), now) {
 		t.Error(lost)
 	}
+}
+
+// oldDefinitions returns how a release understood its service definitions, except for the default of none. That was all
+// up to 0.12.0, and none of these definitions asks for it.
+func oldDefinitions(t *testing.T, release string) []byte {
+	return regexp.MustCompile(`"none": *"all"`).ReplaceAll(read(t, old(release+"/definitions.json")), []byte(`"none": "empty"`))
 }
 
 func TestOldKeyring(t *testing.T) {

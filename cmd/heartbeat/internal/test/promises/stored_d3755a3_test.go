@@ -117,7 +117,7 @@ func TestOldInstances(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, lost := range lostJSON(t, read(t, old("d3755a3/definitions.json")), now) {
+	for _, lost := range lostJSON(t, oldDefinitions(t, "d3755a3"), now) {
 		t.Error(lost)
 	}
 }
