@@ -19,7 +19,8 @@ data:
       socket: /run/heartbeat/heartbeat.sock
       read_address: ":7981"
       roles:
-        app: [local] # everything in the host's network, at 127.0.0.1:7980
+        read: [local] # everything in the host's network, at 127.0.0.1:7980
+        app: ["group:65532"] # pods that mount the host's /run/heartbeat-node, and have this in supplementalGroups
     services:
       dir: /etc/heartbeat/services
 ---
@@ -80,6 +81,20 @@ spec:
         fsGroup: 65532 # lets the agent read the Secret, whose files belong to root
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        # The kubelet creates a hostPath for root, and does not apply fsGroup to it.
+        - name: own-directories
+          image: busybox:1.37
+          command: [chown, "65532:65532", /data, /run/heartbeat]
+          securityContext:
+            runAsNonRoot: false
+            runAsUser: 0
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL], add: [CHOWN]}
+          volumeMounts:
+            - {name: run, mountPath: /run/heartbeat}
+            - {name: data, mountPath: /data}
       containers:
         - name: heartbeat
           image: heartbeat:local
@@ -121,6 +136,6 @@ spec:
         - name: keys
           secret: {secretName: heartbeat-keyring, defaultMode: 0440}
         - name: run
-          emptyDir: {}
-        - name: data # lost when the pod is replaced, so these agents must not be voters
-          emptyDir: {}
+          hostPath: {path: /run/heartbeat-node, type: DirectoryOrCreate}
+        - name: data # drains, registrations and sessions outlive a rollout
+          hostPath: {path: /var/lib/heartbeat-node, type: DirectoryOrCreate}

@@ -102,6 +102,7 @@ type podSpec struct {
 	Volumes    []struct {
 		Name      string
 		ConfigMap *struct{ Name string } `yaml:"configMap"`
+		HostPath  *struct{ Path string } `yaml:"hostPath"`
 		Secret    *struct {
 			Mode fs.FileMode `yaml:"defaultMode"`
 		}
@@ -109,11 +110,15 @@ type podSpec struct {
 }
 
 type containerSpec struct {
-	Name    string
-	Command []string
-	Restart string `yaml:"restartPolicy"`
-	Args    []string
-	Env     []struct {
+	Name     string
+	Command  []string
+	Restart  string `yaml:"restartPolicy"`
+	Args     []string
+	Security struct {
+		User         *int `yaml:"runAsUser"`
+		Capabilities struct{ Add []string }
+	} `yaml:"securityContext"`
+	Env []struct {
 		Name string
 		From struct {
 			Field struct {
@@ -162,10 +167,11 @@ type kubelet struct {
 	namespace  string
 	service    string
 	pod        podSpec
+	setup      []containerSpec // the init containers that are no sidecars, which pod.Init omits
 	configMaps map[string]map[string]string
 	keyring    string
 	lastIP     netip.Addr
-	claims     map[string]string // directories, by pod
+	claims     map[string]string // directories, by pod, or by pod and host path
 }
 
 func (k *kubelet) check(errs ...error) {
@@ -195,6 +201,9 @@ func (k *kubelet) load(kind string) {
 			if k.pod = o.Spec.Template.Spec; fmt.Sprint(selector) != fmt.Sprint(o.Spec.Template.Metadata.Labels) {
 				k.t.Fatal("the Service does not select the pods")
 			}
+			for len(k.pod.Init) > 0 && k.pod.Init[0].Restart != "Always" {
+				k.setup, k.pod.Init = append(k.setup, k.pod.Init[0]), k.pod.Init[1:]
+			}
 		}
 	}
 }
@@ -210,6 +219,10 @@ func (k *kubelet) volume(pod, name string) string {
 		switch {
 		case v.Name != name:
 			continue
+		case v.HostPath != nil:
+			k.check(os.Chown(dir, 0, 0), os.Chmod(dir, 0o755))
+			k.claims[pod+v.HostPath.Path] = cmp.Or(k.claims[pod+v.HostPath.Path], dir)
+			return k.claims[pod+v.HostPath.Path]
 		case v.ConfigMap != nil:
 			files = k.configMaps[v.ConfigMap.Name]
 		case v.Secret != nil:
@@ -233,8 +246,14 @@ func (k *kubelet) volume(pod, name string) string {
 // dockerRun returns the command for a container, up to the image. The mount named writable ignores readOnly.
 func (k *kubelet) dockerRun(container containerSpec, name string, ip netip.Addr, writable string) []string {
 	security := k.pod.Security
+	if container.Security.User != nil {
+		security.User = *container.Security.User
+	}
 	argv := []string{"docker", "run", "--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges", "--no-healthcheck",
 		fmt.Sprintf("--user=%d:%d", security.User, security.Group), fmt.Sprint("--group-add=", security.FSGroup)}
+	for _, capability := range container.Security.Capabilities.Add {
+		argv = append(argv, "--cap-add="+capability)
+	}
 	fields := map[string]string{
 		"metadata.name": name, "metadata.namespace": k.namespace, "spec.nodeName": name, "status.podIP": ip.String(),
 	}
@@ -257,6 +276,11 @@ type runningPod struct {
 func (k *kubelet) start(name string, published bool) *runningPod {
 	k.lastIP = k.lastIP.Next()
 	pod := &runningPod{name: name, ip: k.lastIP}
+	for _, spec := range k.setup { // the host's busybox stands in for that image
+		busybox := "--mount=type=bind,readonly,dst=/busybox,src=" + testtier.NeedProgram(k.t, "busybox")
+		options := []string{"--rm", "--network=none", busybox, "--entrypoint=/busybox", k.name}
+		k.must(time.Minute, slices.Concat(k.dockerRun(spec, name, pod.ip, ""), options, spec.Command)...)
+	}
 	for i, spec := range k.pod.all() {
 		if i < len(k.pod.Init) && spec.Restart != "Always" {
 			k.t.Fatalf("%s is no sidecar, so the other containers would never start", spec.Name)
@@ -309,6 +333,14 @@ func (k *kubelet) says(container, command, text string, times int) func() error 
 }
 
 func (k *kubelet) exec(container, command string) error { return k.says(container, command, "", 0)() }
+
+// besideDaemon runs heartbeat in an application's pod that mounts the socket of the DaemonSet's agent.
+func (k *kubelet) besideDaemon(daemon *runningPod, command string) error {
+	argv := []string{"docker", "run", "--rm", "--network=none", "--user=1000:1000", "--group-add=65532",
+		"--mount=type=bind,readonly,dst=/run/heartbeat,src=" + k.volume(daemon.name, "run"), k.name}
+	_, err := k.run(time.Minute, append(argv, strings.Fields(command)...)...)
+	return err
+}
 
 // bootstrap runs the guide's command, once the pods have met.
 func (k *kubelet) bootstrap(first *runningPod) {
@@ -380,8 +412,15 @@ func TestManifestsInContainers(t *testing.T) {
 				eventually(t, k.readiness(pod, http.StatusOK))
 			}
 			const loopback = "--address 127.0.0.1:7980 "
-			k.check(k.exec(app, loopback+"beat shop --every 1h"), k.exec(app, loopback+"sessions open user-42"))
-			if err := k.exec(app, loopback+"tags set by=app"); err == nil || !strings.Contains(err.Error(), "admin") {
+			asApp := func(command string) error { return k.exec(app, loopback+command) }
+			if kind == "DaemonSet" {
+				if err := asApp("sessions open user-42"); err == nil || !strings.Contains(err.Error(), "needs app") {
+					t.Errorf("a user of the host opens a session: %v", err)
+				}
+				asApp = func(command string) error { return k.besideDaemon(first, command) }
+			}
+			k.check(asApp("beat shop --every 1h"), asApp("sessions open user-42"))
+			if err := asApp("tags set by=app"); err == nil || !strings.Contains(err.Error(), "admin") {
 				t.Errorf("an application changes tags: %v", err)
 			}
 			k.check(k.exec(agent, "tags set by=admin"))
@@ -390,6 +429,12 @@ func TestManifestsInContainers(t *testing.T) {
 			}
 			if err := k.exec(agent, "keys rotate"); err == nil || !strings.Contains(err.Error(), "read-only") {
 				t.Errorf("a rotation with a read-only keyring: %v", err)
+			}
+
+			if kind == "DaemonSet" { // a replaced pod keeps its drains
+				k.check(k.exec(agent, "drain web -m repairs"))
+				k.stop(first)
+				eventually(t, k.says(k.start(first.name, true).containers[0], "services web", "repairs", 1))
 			}
 
 			k.refuses("keys", "can be read by others")
