@@ -424,11 +424,12 @@ api:
   #read_address: ""
 
   roles:
-    # Callers that may read everything but the agent's log. The entry local is
-    # any client on loopback or a Unix socket. Once any role has an entry, a
-    # caller has only the roles granted to it; root and the agent's user are
-    # always admins on a Unix socket. Without entries, every client that has the
-    # token of api.token_file, if one is set, is an admin.
+    # Callers that may read everything but sessions and the agent's log. The
+    # entry local is any client on loopback or a Unix socket. Once any role has
+    # an entry, a caller has only the roles granted to it; root and the agent's
+    # user are always admins on a Unix socket. Without entries, the token of
+    # api.token_file makes an admin. Without that too, root and the agent's user
+    # are admins, and other local users may read.
     # Allowed: local, user:NAME, group:NAME, token:FILE or cert:NAME. [reload]
     #read: []
 

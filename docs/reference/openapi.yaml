@@ -1365,7 +1365,7 @@ paths:
       summary: List this node's sessions
       tags:
       - sessions
-      x-role: read
+      x-role: app
     post:
       operationId: postSessions
       requestBody:
@@ -1437,7 +1437,7 @@ paths:
       summary: Find a session anywhere in the cluster
       tags:
       - sessions
-      x-role: read
+      x-role: app
   /v1/sessions/beat:
     post:
       operationId: postSessionsBeat
@@ -1504,7 +1504,7 @@ paths:
       summary: Stream session events
       tags:
       - sessions
-      x-role: read
+      x-role: app
   /v1/sessions/open:
     post:
       description: It opens all of them or none.
@@ -1549,7 +1549,7 @@ paths:
       summary: List this node's pending releases
       tags:
       - sessions
-      x-role: read
+      x-role: app
   /v1/sessions/releases/ack:
     post:
       description: It is safe to repeat.
@@ -4108,8 +4108,8 @@ components:
           description: 1 to 63 letters, digits, dashes and underscores.
           type: string
         none:
-          description: What to list when no instance is healthy; `all` (the default) fails open, and `empty` lists
-            none.
+          description: What to list when no instance is healthy; `empty` (the default) lists none, and `all` fails
+            open.
           type: string
         pass:
           description: Consecutive successes needed to become healthy. The default is 2.

@@ -306,6 +306,10 @@ func (s *Service) wrap(router http.Handler, adapter *Adapter) http.Handler {
 		if r.Body != http.NoBody {
 			r.Body = http.MaxBytesReader(rec, &slowBody{ReadCloser: r.Body, conn: rec.conn}, maxBody)
 		}
+		isHAProxyCheck := r.Method == http.MethodOptions && r.Proto == "HTTP/1.0" // the defaults of option httpchk
+		if isHAProxyCheck && s.guard.isOpen(r.URL.Path) {
+			r.Method = http.MethodGet
+		}
 		router.ServeHTTP(rec, r)
 	})
 }

@@ -163,6 +163,37 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 	}
 }
 
+func TestOtherUsersOnlyReadByDefault(t *testing.T) {
+	h := start127(t, nil)
+	h.node.ring = keyring(t)
+	for _, rt := range h.server.table() {
+		status := statusOf(t, asPeer{h.server, 54321, nil}, rt.Method, h.base+rt.Path, "{}", "")
+		mayUse := (rt.access == accessOpen || rt.access == accessRead) && !strings.HasPrefix(rt.Path, "/v1/sessions")
+		if (status != http.StatusForbidden) != mayUse {
+			t.Errorf("%s %s: status %d", rt.Method, rt.Path, status)
+		}
+	}
+}
+
+// HAProxy's option httpchk sends HTTP/1.0 without a Host header, and OPTIONS unless it is given a method.
+func TestChecksOfHAProxy(t *testing.T) {
+	h := start127(t, nil)
+	for request, want := range map[string]string{
+		"GET /healthz HTTP/1.0": "200", "OPTIONS /healthz HTTP/1.0": "200", "OPTIONS /v1/info HTTP/1.0": "405",
+		"GET /healthz HTTP/1.0\r\nHost: example.org": "403", "OPTIONS /healthz HTTP/1.0\r\nOrigin: null": "403",
+	} {
+		conn, err := net.Dial("tcp", h.addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprint(conn, request, "\r\n\r\n")
+		response, err := io.ReadAll(conn)
+		if _ = conn.Close(); !strings.HasPrefix(string(response), "HTTP/1.0 "+want) {
+			t.Errorf("%q: want %s, got %s, %v", request, want, response, err)
+		}
+	}
+}
+
 func TestLocalMeansLoopbackAtBothEnds(t *testing.T) {
 	for _, tc := range []struct {
 		local, remote string
@@ -294,7 +325,7 @@ func TestOpenToLocalUsers(t *testing.T) {
 		access Access
 		want   bool
 	}{
-		{Access{}, true},
+		{Access{}, !hasSocketUsers},
 		{Access{Token: testToken}, false},
 		{Access{Grants: []Grant{{Role: RoleRead, Kind: GrantLocal}}}, false},
 		{Access{Token: testToken, Grants: []Grant{{Role: RoleApp, Kind: GrantLocal}}}, true},

@@ -18,16 +18,17 @@ import (
 func (s *Server) sessionsAPI() capability {
 	return capability{
 		feature: FeatureSessions,
+		// Reading needs the app role too: IDs and notes identify an application's clients, and may be their secrets.
 		routes: []route{
-			get[SessionsAnswer]("/v1/sessions", accessRead, s.getSessions, "after", "limit"),
+			get[SessionsAnswer]("/v1/sessions", accessApp, s.getSessions, "after", "limit"),
 			post[SessionRequest, Session]("/v1/sessions", accessApp, s.postSession),
 			post[SessionBeats, SessionRenewal]("/v1/sessions/beat", accessApp, s.postSessionBeats),
-			get[SessionEvent]("/v1/sessions/events", accessRead, s.getSessionEvents, "since").streaming(),
-			get[Session]("/v1/sessions/{id}/owner", accessRead, s.getSession),
+			get[SessionEvent]("/v1/sessions/events", accessApp, s.getSessionEvents, "since").streaming(),
+			get[Session]("/v1/sessions/{id}/owner", accessApp, s.getSession),
 			post[struct{}, struct{}]("/v1/sessions/{id}/close", accessApp, s.postSessionClose),
 			post[SessionBatch, SessionEpochs]("/v1/sessions/open", accessApp, s.postSessions),
 			post[SessionIDs, SessionsUnknown]("/v1/sessions/close", accessApp, s.postSessionsClose),
-			get[PendingReleases]("/v1/sessions/releases", accessRead, s.getReleases, "limit"),
+			get[PendingReleases]("/v1/sessions/releases", accessApp, s.getReleases, "limit"),
 			post[ReleaseClaim, ClaimedReleases]("/v1/sessions/releases/claim", accessApp, s.postReleaseClaim),
 			post[ReleaseOutcome, ReleasesUnknown]("/v1/sessions/releases/ack", accessApp, s.postReleaseAck),
 			post[ReleaseSelection, ReleasesChanged]("/v1/sessions/releases/retry", accessApp, s.postReleaseRetry),

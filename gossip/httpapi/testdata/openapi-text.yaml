@@ -311,7 +311,7 @@ fields:
     checks: Up to 16 health checks. They may only target localhost, this host's IP addresses and `services.networks`.
     pass: Consecutive successes needed to become healthy. The default is 2.
     fail: Consecutive failures needed to become unhealthy. The default is 3.
-    none: What to list when no instance is healthy; `all` (the default) fails open, and `empty` lists none.
+    none: What to list when no instance is healthy; `empty` (the default) lists none, and `all` fails open.
   ServiceCheck:
     http: URL that must return an accepted status.
     grpc: A gRPC health endpoint, as `HOST:PORT` or `HOST:PORT/SERVICE`.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"heartbeat/cmd/heartbeat/internal/base/account"
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
 )
@@ -77,6 +78,16 @@ func addGrant(sec *secrets, s *config.Settings, role httpapi.Role, entry string)
 	}
 	sec.Grants = append(sec.Grants, g)
 	return sec.Check("unix:") // the address is checked once all grants are known
+}
+
+// GrantNames reports whether an entry of api.roles names the user or one of its groups.
+func GrantNames(entry string, user account.Account) bool {
+	kind, name, _ := strings.Cut(entry, ":")
+	ids := map[httpapi.GrantKind][]uint32{
+		httpapi.GrantUser: {user.UID}, httpapi.GrantGroup: append([]uint32{user.GID}, user.Groups...),
+	}
+	id, err := lookupID(httpapi.GrantKind(kind), name)
+	return err == nil && slices.Contains(ids[httpapi.GrantKind(kind)], id)
 }
 
 // lookupID resolves a user or a group. A number needs no entry in the system's files.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"os"
+	"runtime"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -22,7 +23,9 @@ const (
 // acts reports whether the command runs programs or writes files as the agent's responses direct. Every task does.
 func acts(c *cli.Context) bool {
 	switch c.Command.Name {
-	case "run", "render": // lead run and tasks run
+	case "run": // lead run and tasks run
+		return c.Lineage()[1].Command.Name != "simulate"
+	case "render":
 		return true
 	case "events":
 		return c.Bool("run")
@@ -37,12 +40,20 @@ func onlySocket(c *cli.Context) bool {
 	return prefersSocket(c) && acts(c) && systemagent.Installed() && systemagent.ServesSocket()
 }
 
-// verifier returns the check of who listens at an address, or nil. Root's other commands get it at the default port,
-// because scripts act on their output, and some send keys or a token.
+// entrusts reports whether the command gives the agent a key (keys install), or exists to tell a script that it may act
+// as the leader (lead held).
+func entrusts(c *cli.Context) bool { return c.Command.Name == "install" || c.Command.Name == "held" }
+
+// verifier returns the check of who listens at an address, or nil. On an installed host, root's other commands get it
+// at the default port, because scripts act on their output, and some send a token.
 func verifier(c *cli.Context, address string) httpapi.ConnVerifier {
+	if runtime.GOOS != "linux" {
+		return nil
+	}
 	hostPort := strings.Replace(strings.TrimRight(strings.TrimPrefix(address, "http://"), "/"), "localhost", "127.0.0.1", 1)
 	isDefault := !c.IsSet(flagAddress) || hostPort == config.DefaultAPIAddress
-	if systemagent.Installed() && (acts(c) || os.Geteuid() == 0 && isDefault) {
+	asksSystemAgent := os.Geteuid() == 0 && isDefault && systemagent.Installed()
+	if acts(c) || entrusts(c) || asksSystemAgent {
 		return systemagent.Verifier{}
 	}
 	return nil

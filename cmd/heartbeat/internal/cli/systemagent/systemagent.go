@@ -1,6 +1,6 @@
-// Package systemagent distinguishes the installed agent from other processes that listen at its address.
+// Package systemagent distinguishes the host's agent from other users' processes that listen at its address.
 //
-// While the unit is stopped, any local user can listen on the agent's TCP port. A client that runs commands or writes
+// While the agent is stopped, any local user can listen on the agent's TCP port. A client that runs commands or writes
 // files based on the agent's responses therefore asks the kernel who owns the other end of each local connection,
 // before it sends anything.
 package systemagent

@@ -8,5 +8,5 @@ import (
 	"net"
 )
 
-// Verify needs Linux, as Installed does.
+// Verify needs Linux.
 func (Verifier) Verify(context.Context, string, net.Conn) error { return errors.ErrUnsupported }

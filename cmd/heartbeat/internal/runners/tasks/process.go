@@ -51,14 +51,10 @@ func (o *Options) command(ctx context.Context, t *Task, due time.Time, execFlags
 		args = append(args, o.AgentFlags()...)
 	}
 	cmd := childproc.Command(ctx, t.grace+stopMargin, o.Self, append(args, t.args(o.Self, due)...)...)
-	user := account.Self()
-	if t.user != "" {
-		var err error
-		if user, err = account.Lookup(t.user); err != nil {
-			return cmd, err
-		}
+	user, err := t.Account()
+	if err != nil {
+		return cmd, err
 	}
-	user.Join(AppGroup)
 	if err := user.Apply(cmd.Cmd); err != nil {
 		return cmd, err
 	}

@@ -176,8 +176,11 @@ func TestBundleHasNoSessionOfAStuckRelease(t *testing.T) {
 	eventually(t, func() error {
 		var status json.RawMessage
 		_ = a.client.Call(t.Context(), 0, http.MethodGet, "/v1/status", nil, &status) // it is asked again
-		return contains(string(status), "hushid")
+		return contains(string(status), "the releaser fails")
 	})
+	if status, _, _ := heartbeat(t, nil, "status", "-o", "json", "--address", a.api); strings.Contains(status, "hush") {
+		t.Errorf("the status, which every reader gets, has the session:\n%s", status)
+	}
 	file := filepath.Join(t.TempDir(), "report.tar.gz")
 	heartbeat(t, a.env, "doctor", "--bundle", file)
 	files := readBundle(t, file)

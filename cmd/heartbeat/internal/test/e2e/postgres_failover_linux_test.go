@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -37,23 +36,28 @@ func dbPair(t *testing.T) (primary, standby *dbHost) {
 			t.Fatal(err)
 		}
 	}
+	owner := fmt.Sprint(os.Getuid())
+	if as != nil {
+		owner = fmt.Sprint(as.Uid)
+	}
 	ports, hosts := []int{testport.Reserve(t, "127.0.0.1"), testport.Reserve(t, "127.0.0.1")}, []*dbHost{}
-	for i, a := range startCluster(t, 2) {
+	for i, a := range startCluster(t, 2, "API_ROLES_APP=user:"+owner) {
 		h := &dbHost{agent: a, data: filepath.Join(dir, a.name, "data"), as: as}
 		h.env = []string{
 			"PATH=" + dir + ":" + bin + ":" + os.Getenv("PATH"), "HOME=" + dir, "HEARTBEAT_ADDRESS=" + a.api, "NODE=" + a.name,
 			"PGDATA=" + h.data, fmt.Sprint("PGPORT=", ports[i]), "PGHOST=127.0.0.1", "PGDATABASE=postgres",
 			fmt.Sprintf("PEERS=127.0.0.1,127.0.0.1 port=%d,%d", ports[0], ports[1]),
 		}
-		socket := strings.TrimPrefix(a.api, "unix:")
-		if err := errors.Join(os.Chmod(filepath.Dir(a.home), 0o711), os.Chmod(a.home, 0o711), os.Chmod(socket, 0o666)); err != nil {
+		if err := errors.Join(os.Chmod(filepath.Dir(a.home), 0o711), os.Chmod(a.home, 0o711)); err != nil {
 			t.Fatal(err)
 		}
 		h.do(`mkdir "${PGDATA%/*}"`)
 		hosts = append(hosts, h)
 	}
 	primary, standby = hosts[0], hosts[1]
-	primary.do(initDB + "; heartbeat lead voters n1 --new; heartbeat lead eligible db n1")
+	primary.do(initDB)
+	primary.succeed("lead", "voters", "n1", "--new")
+	primary.succeed("lead", "eligible", "db", "n1")
 	primary.boot()
 	standby.boot()
 	primary.await(`psql -c 'create table rows as select generate_series(1, 100)'`)
@@ -167,7 +171,7 @@ func TestPostgresKeepsTheCopyThatItReplaces(t *testing.T) {
 	primary.do(addRows)
 	primary.halt()
 	standby.do(`mkdir $PGDATA.new; touch $PGDATA.new/PG_VERSION`) // an interrupted base backup
-	standby.await(`heartbeat lead eligible db n2`)
+	eventually(t, standby.says(0, "lead eligible db n2"))
 	standby.boot()
 	standby.awaitRows(100)
 	primary.boot()

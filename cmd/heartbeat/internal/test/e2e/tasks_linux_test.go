@@ -71,6 +71,38 @@ END
 	}
 }
 
+// hostWithoutPackage is like installedHost, but has none of the package's files.
+func hostWithoutPackage(t *testing.T) *readerShell {
+	sh := installedHost(t)
+	sh.steps(`rm -r /etc/heartbeat /var/lib/heartbeat /run/heartbeat`, "")
+	return sh
+}
+
+func TestCommandsObeyOnlyATrustedAgentWithoutThePackage(t *testing.T) {
+	testtier.System(t)
+	const refused = "... a process of user nobody listens there, whom this command does not trust... --address unix:PATH... 3"
+	hostWithoutPackage(t).steps(
+		`echo '{{range members}}{{.Node}}{{end}}' >t.tmpl; heartbeat keygen --out new.key >/dev/null
+		HOME=/run/nobody agent nobody other --set api.socket=/run/nobody/api &`, "",
+		`heartbeat members -o names`, "other",
+		`heartbeat render --once t.tmpl lb || echo $?`, refused,
+		`(as daemon heartbeat render --once t.tmpl lb) || echo $?`, refused,
+		`heartbeat lead run x --agent-within 0s -- touch hooked || echo $?`, refused,
+		`heartbeat lead held x || echo $?`, refused,
+		`heartbeat events --initial --run -- touch hooked || echo $?`, refused,
+		`heartbeat sessions watch --agent-within 0s --release -- touch hooked || echo $?`, refused,
+		`heartbeat keys install new.key || echo $?`, refused,
+		`find . -name lb -o -name hooked; echo end`, "end",
+		`SUDO_UID=$(id -u nobody) heartbeat render --once t.tmpl sudo >/dev/null && cat sudo`, "other",
+		`heartbeat render --once t.tmpl chosen --address unix:/run/nobody/api >/dev/null && cat chosen`, "other",
+
+		`install -d -o 65532 /run/pod
+		HOME=/run/pod setpriv --reuid 65532 --regid 65532 --clear-groups heartbeat agent --name pod --bind 127.0.0.1 \
+			--port 7001 --api 127.0.0.1:7981 >pod.log 2>&1 &`, "",
+		`heartbeat render --once t.tmpl pod --address 7981 >/dev/null && cat pod`, "pod",
+	)
+}
+
 func TestOtherEndpointsOfAnInstalledHost(t *testing.T) {
 	testtier.System(t)
 	const render = `echo '{{range members}}{{.Node}}{{end}}' | heartbeat render --once - out >/dev/null --address `
