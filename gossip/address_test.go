@@ -23,6 +23,7 @@ func TestANodeMoves(t *testing.T) {
 		t.Run(detector, func(t *testing.T) {
 			nodes := cluster(t, 4, func(c *Config) { // not bound to the one address
 				c.Detector, c.Bind, c.Advertise = detector, "0.0.0.0", "127.0.0.1"
+				c.Insecure = true
 			})
 			mover := nodes[3]
 			for _, host := range []string{"127.0.0.8", "127.0.0.9"} {
@@ -63,6 +64,7 @@ func TestAMovedNodeIsAliveAfterItsFarewell(t *testing.T) {
 	transporttest.NeedLoopbacks(t)
 	c := slow("n1")
 	c.Bind, c.Advertise = "0.0.0.0", host
+	c.Insecure = true
 	n := start(t, c)
 	arrive(t, n, aliveAt(t, "mute", 1))
 	eventually(t, func() error { return wantCounts(n, 2, 0, 0) })
@@ -92,6 +94,7 @@ func TestMissedMoveWhileTheOldAddressAnswers(t *testing.T) {
 	for _, name := range []string{"n1", "n2"} {
 		c := slow(name)
 		c.Bind, c.Advertise = "0.0.0.0", "127.0.0.1"
+		c.Insecure = true
 		c.GossipInterval, c.SyncInterval = 20*time.Millisecond, 200*time.Millisecond
 		nodes = append(nodes, start(t, c))
 	}
@@ -158,6 +161,7 @@ func TestNewsOfAnEarlierLifeAtTheStart(t *testing.T) {
 	other := start(t, quick("n1"))
 	c := quick("n2")
 	c.Bind, c.Advertise, c.Tags = "0.0.0.0", "127.0.0.1", map[string]string{"life": "second"}
+	c.Insecure = true
 	c.Engine = func(mc *memberlist.Config) {
 		d := mc.Delegate.(delegate)
 		e := early{delegate: d, alive: mc.Alive, once: new(sync.Once), seen: make(chan struct{}, 1), send: func() {

@@ -1,6 +1,10 @@
 package gossip
 
 import (
+	"fmt"
+	"net"
+	"net/netip"
+
 	"heartbeat/gossip/internal/keyring"
 	"heartbeat/gossip/internal/rotation"
 )
@@ -75,6 +79,25 @@ func (k *Keyring) Use(id string) error { return k.ring.Use(id) }
 // Remove takes out the key with that ID. It fails with ErrNoSuchKey when it is
 // not installed and with ErrPrimaryKey when it is the primary one.
 func (k *Keyring) Remove(id string) error { return k.ring.Remove(id) }
+
+// FileDiffers reports whether the keyring's file no longer has the keys in use, so that a restart would change them.
+// It waits only briefly for the disk, and then returns its previous result.
+func (k *Keyring) FileDiffers() bool { return k.ring.FileDiffers() }
+
+// checkPrivate fails if other hosts could join without a key, and the program has not asked for that.
+func (c *Config) checkPrivate() error {
+	if c.Keyring != nil || c.Insecure || c.Transport != nil {
+		return nil
+	}
+	if ip, err := netip.ParseAddr(c.Bind); err == nil && ip.IsLoopback() {
+		return nil
+	}
+	if link, err := net.InterfaceByName(c.Bind); err == nil && link.Flags&net.FlagLoopback != 0 {
+		return nil
+	}
+	return fmt.Errorf("anyone who reaches port %d on %q could join, because Config.Keyring is nil: set it "+
+		"(see LoadKeyring), bind to loopback, or set Config.Insecure for a cluster without a key", c.Port, c.Bind)
+}
 
 func (n *Node) rotationConfig() rotation.Config {
 	c := &n.cfg

@@ -702,7 +702,7 @@ func TestAddressFamilies(t *testing.T) {
 			if strings.Contains(tc.bind+tc.advertise, "::") && !hasIPv6(t) {
 				t.Skip("SKIPPED: this machine has no IPv6 loopback address")
 			}
-			nodes := cluster(t, 3, func(c *Config) { c.Bind, c.Advertise = tc.bind, tc.advertise })
+			nodes := cluster(t, 3, func(c *Config) { c.Bind, c.Advertise, c.Insecure = tc.bind, tc.advertise, true })
 			if a := nodes[0].Self().Addr.Addr(); a.IsUnspecified() || !a.IsLoopback() {
 				t.Errorf("advertises %v", a)
 			}

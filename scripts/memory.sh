@@ -45,7 +45,7 @@ left=0
 for target in 0 $((workers / 5)) "$workers"; do
 	# timeout exits with 124 when it stops a worker, which xargs reports as 123.
 	seq $((left + 1)) "$target" | xargs -r -P8 -I{} timeout --foreground 1 "$heartbeat" agent --name worker-{} \
-		--join "$network.3.1" --keyring keyring.json --data-dir '' --bind "$network.3.4" --port 0 --api '' 2>workers.log ||
+		--join "$network.3.1" --keyring keyring.json --data-dir none --bind "$network.3.4" --port 0 --api '' 2>workers.log ||
 		[ $? = 123 ]
 	left=$target
 	sleep 1

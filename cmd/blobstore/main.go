@@ -71,6 +71,7 @@ func (s *store) run(ctx context.Context, cfg gossip.Config, seeds []string) erro
 	}
 	s.placement.Store(&placement{peers: peers})
 	cfg.Cluster = service
+	cfg.Insecure = true // this example authenticates nothing, so it binds to loopback unless -bind says otherwise
 	if s.node, err = gossip.Start(ctx, cfg); err != nil {
 		return err
 	}

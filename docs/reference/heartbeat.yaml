@@ -397,9 +397,10 @@ encryption:
   # while this is true.
   #send_plain: false
 
-  # File with the gossip encryption keys; empty disables encryption. Create it
-  # with "heartbeat keygen". It needs mode 0600 and the same first key on all
-  # nodes. Without encryption, anyone who reaches the port can read all messages
+  # File with the gossip encryption keys, or none; by default, a cluster's first
+  # agent generates one. Its log says how to copy the file to other hosts, which
+  # refuse to start without it. It needs mode 0600 and the same first key on all
+  # nodes. With none, anyone who reaches the port can join, read all messages
   # and make members appear failed or alive.
   #keyring: ""
 
@@ -505,10 +506,12 @@ consul:
   # Allowed: a DNS label.
   #datacenter: dc1
 
-# Directory for state that survives a restart; empty disables persistence. It
-# holds known members, their history, service state, sessions and a voter's Raft
-# state. Without it, a restarted agent can rejoin only through its seeds. Each
-# agent needs its own directory.
+# Directory for state that survives a restart, or none; by default
+# ~/.local/state/heartbeat. A node that is not named after its host uses
+# nodes/NAME below that, and one with /etc/heartbeat/agent.yaml uses
+# /var/lib/heartbeat. It holds known members, their history, service state,
+# sessions and a voter's Raft state. With none, a restart loses all of that.
+# Each agent needs its own directory.
 #data_dir: ""
 
 voters:

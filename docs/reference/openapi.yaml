@@ -3700,6 +3700,11 @@ components:
           items:
             type: string
           type: array
+        warnings:
+          description: Files that a reload does not apply, such as a keyring that differs from the keys in use.
+          items:
+            type: string
+          type: array
       required:
       - taken_over
       - need_a_restart

@@ -46,6 +46,7 @@ func (s *servers) startAll(ctx context.Context, instances int) (err error) {
 		return err
 	}
 	err = s.Start("agent", *program, "agent", "--name", "agent", "--bind", host, "--api", agentHTTP,
+		"--keyring", "none", // lookups send no gossip, and both ends are on loopback
 		"--set", "dns.address="+agentDNS, "--set", "log.level=error", "--set", "services.Dir="+s.Dir)
 	if err == nil {
 		err = s.await("udp", agentDNS, dnsClient(dns.TypeA, 0))

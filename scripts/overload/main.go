@@ -32,7 +32,7 @@ var (
 	runs      = flag.Int("runs", 3, "number of runs of heartbeat, each on a new cluster")
 	peerRuns  = flag.Int("peer-runs", 1, "number of runs of -serf and of -old")
 	gap       = flag.Duration("gap", 80*time.Millisecond, "time between two starts; 250ms leaves two cores CPU to spare")
-	saveState = flag.Bool("state", false, "give each agent a data directory, and Serf a snapshot")
+	saveState = flag.Bool("state", false, "give Serf a snapshot, and an earlier build a data directory; this build has one by default")
 	phaseList = flag.String("phases", "blip,flap,stop,split,heal,die,fullstop", `the phases that follow start and a first idle phase:
 start   nothing further; with only start and rolling, there is no idle phase
 rolling five agents restart gracefully, one after the other

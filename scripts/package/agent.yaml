@@ -12,7 +12,7 @@
 leave:
   rejoin: true
 
-# Use the same key on all nodes. Without one, anyone who reaches port 7946 can
-# read and forge messages. The file must belong to the agent's user.
+# All nodes need the same key. The first one generates it, and its log says how
+# to add a host. The file must belong to the agent's user.
 #encryption:
 #  keyring: /var/lib/heartbeat/keyring.json

@@ -5,10 +5,12 @@ package main
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 
+	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/scripts/internal/rig"
 )
@@ -32,12 +34,14 @@ type heartbeat struct {
 	setup    setup
 	machines []*machine
 	agents   []*httpapi.Client
+	key      string
 }
 
 func socket(m *machine) string { return "unix:" + filepath.Join(m.dir, "api") }
 
 func newHeartbeat(setup setup, machines []*machine) *heartbeat {
-	h := &heartbeat{setup: setup, machines: machines}
+	key, _ := gossip.GenerateKey(256) // the size is valid
+	h := &heartbeat{setup: setup, machines: machines, key: key}
 	for _, m := range machines {
 		agent, err := httpapi.NewClient(httpapi.ClientConfig{Address: socket(m), Name: m.name, Timeout: time.Second})
 		if err != nil {
@@ -49,7 +53,12 @@ func newHeartbeat(setup setup, machines []*machine) *heartbeat {
 }
 
 func (h *heartbeat) start(m *machine) error {
-	_, agent := m.start("agent", *program, "agent", "--name", m.name, "--bind", m.gossip, "--api", socket(m), "--data-dir", filepath.Join(m.dir, "data"),
+	keyring := filepath.Join(m.dir, "keyring.json")
+	if _, err := gossip.CreateKeyring(keyring, h.key); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	_, agent := m.start("agent", *program, "agent", "--name", m.name, "--bind", m.gossip, "--api", socket(m),
+		"--data-dir", filepath.Join(m.dir, "data"), "--keyring", keyring,
 		"--join", h.machines[0].gossip, "--join", h.machines[1].gossip, "--join", h.machines[2].gossip)
 	work := []string{*program, "address", floating + "/24", "--dev", "eth0"}
 	if h.setup.command {

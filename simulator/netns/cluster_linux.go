@@ -74,6 +74,8 @@ func newCluster(ctx context.Context, e *Engine, sc *scenario.Scenario) (_ *clust
 		if err := c.encrypt(); err != nil {
 			return nil, err
 		}
+	} else { // the namespaces have no route to any other host
+		c.env = append(c.env, variable("encryption.keyring")+"=none")
 	}
 	if c.net, err = newNetwork(c.thread, sc.Cluster.Nodes); err != nil {
 		return nil, err

@@ -258,6 +258,7 @@ fields:
   ReloadAnswer:
     taken_over: Changes that were applied, including a new API certificate.
     need_a_restart: Changes that apply at the next start.
+    warnings: Files that a reload does not apply, such as a keyring that differs from the keys in use.
   TagsRequest:
     set: Tags to set.
     remove: Keys to remove. A missing key is not an error.

@@ -29,7 +29,7 @@ func TestReloadAppliesTokensAndRoles(t *testing.T) {
 	writePrivate(t, "admin.token", first)
 	writePrivate(t, "shop.token", "\ufeff"+shop+"\r\n")
 	configure("address: '127.0.0.1:0', token_file: admin.token")
-	load := func() (*config.Settings, error) { return config.Resolve(config.Sources{File: "agent.yaml"}) }
+	load := func() (*config.Settings, error) { return config.Resolve(fileSources(t, "agent.yaml")) }
 	s, err := load()
 	if err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func TestAccessSettingsAreValidated(t *testing.T) {
 	} {
 		file := t.TempDir() + "/agent.yaml"
 		writePrivate(t, file, "api: {"+api+"}\n")
-		s, err := config.Resolve(config.Sources{File: file})
+		s, err := config.Resolve(fileSources(t, file))
 		if err == nil {
 			_, err = loadSecrets(s)
 		}

@@ -171,9 +171,9 @@ func TestTheReasonOfARefusalIsTold(t *testing.T) {
 		what, name, reason string
 		pairs              []string
 	}{
-		{"a name that is in use", "a", `another node already uses this name`, []string{"cluster.name=blue", "encryption.keyring=" + secretFile(t, keys[0])}},
+		{"a name that is in use", "a", `another node already uses this name`, []string{"cluster.name=blue", "encryption.keyring=" + secretFile(t, keys[0]), "data_dir=" + t.TempDir()}},
 		{"another key", "b", `key`, []string{"cluster.name=blue", "encryption.keyring=" + secretFile(t, keys[1])}},
-		{"no key", "c", `key`, []string{"cluster.name=blue"}},
+		{"no key", "c", `key`, []string{"cluster.name=blue", "encryption.keyring=none"}},
 		{"another cluster", "d", `cluster`, []string{"cluster.name=green", "encryption.keyring=" + secretFile(t, keys[0])}},
 		{"nobody there", "e", `nothing listens there`, []string{"cluster.seeds=" + testport.Address(t)}},
 	} {

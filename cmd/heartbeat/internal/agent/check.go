@@ -13,7 +13,6 @@ import (
 	"heartbeat/cmd/heartbeat/internal/base/account"
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/discovery/services"
-	"heartbeat/gossip"
 	"heartbeat/gossip/transport"
 )
 
@@ -21,26 +20,11 @@ import (
 // no file and leaves the configured ports alone, so it can run beside that agent.
 // The error is a *config.Error with all problems.
 func Check(s *config.Settings) (services.Files, error) {
-	_, keyringErr := loadKeyring(s)
+	_, keyringErr := loadKeyring(context.Background(), s)
 	_, apiErr := loadSecrets(s)
 	files, servicesErr := services.Read(s)
 	return files, config.Join(keyringErr, apiErr, servicesErr, missingServicesDir(s, files), checkDataDir(s),
 		checkListeners(s), checkAdvertise(context.Background(), s))
-}
-
-// loadKeyring returns nil if encryption is off.
-func loadKeyring(s *config.Settings) (*gossip.Keyring, error) {
-	if s.KeyringPath == "" {
-		return nil, nil
-	}
-	ring, err := gossip.LoadKeyring(s.KeyringPath)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w; copy the file from another node, or make the cluster's first one with heartbeat keygen --keyring FILE", err)
-	}
-	if err != nil {
-		return nil, s.Blame("encryption.keyring", err)
-	}
-	return ring, nil
 }
 
 // missingServicesDir catches a misspelled services.dir. Only the default directory is optional.
@@ -51,10 +35,17 @@ func missingServicesDir(s *config.Settings, files services.Files) error {
 	return s.Blame("services.dir", fmt.Errorf("%s does not exist, so no service files are loaded: create it, or correct the path", files.Missing))
 }
 
-// CheckNewDataDir reports why this process could not create a data_dir that is missing. That does not make the settings
-// invalid, because a package, a unit or a volume may provide the directory.
+// mayBeProvided reports whether data_dir is missing, and a package, a unit or a volume may provide it. None of them
+// provides the default in a home directory.
+func mayBeProvided(s *config.Settings) bool {
+	inHome := s.DefaultDataDir && s.DataDir != config.UnitDataDir
+	return !inHome && isMissing(s.DataDir)
+}
+
+// CheckNewDataDir reports why this process could not create a data_dir that may be provided later. That does not make
+// the settings invalid.
 func CheckNewDataDir(s *config.Settings) error {
-	if s.DataDir == "" || !isMissing(s.DataDir) {
+	if s.DataDir == "" || !mayBeProvided(s) {
 		return nil
 	}
 	if err := probeDataDir(filepath.Clean(s.DataDir)); err != nil {
@@ -68,9 +59,9 @@ func isMissing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// checkDataDir tests a directory that exists.
+// checkDataDir tests the directories that CheckNewDataDir does not.
 func checkDataDir(s *config.Settings) error {
-	if s.DataDir == "" || isMissing(s.DataDir) {
+	if s.DataDir == "" || mayBeProvided(s) {
 		return nil
 	}
 	if err := probeDataDir(filepath.Clean(s.DataDir)); err != nil {
@@ -86,7 +77,7 @@ func checkDataDir(s *config.Settings) error {
 func probeDataDir(path string) error {
 	_, err := os.Lstat(path)
 	if parent := filepath.Dir(path); errors.Is(err, fs.ErrNotExist) && parent != path {
-		if path == unitDataDir && account.Self().Name == unitUser {
+		if path == config.UnitDataDir && account.Self().Name == unitUser {
 			return nil
 		}
 		return probeDataDir(parent)
@@ -105,11 +96,8 @@ func probeDataDir(path string) error {
 	return err
 }
 
-// systemd creates this directory for this user when it starts docs/heartbeat.service.
-const (
-	unitDataDir = "/var/lib/heartbeat"
-	unitUser    = "heartbeat"
-)
+// unitUser gets config.UnitDataDir from systemd when that starts docs/heartbeat.service.
+const unitUser = "heartbeat"
 
 // checkListeners tries each address with a free port, because a running agent has the configured one.
 func checkListeners(s *config.Settings) error {

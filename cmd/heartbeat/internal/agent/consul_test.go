@@ -28,7 +28,7 @@ func TestConsulSettingsAreChecked(t *testing.T) {
 	} {
 		file := t.TempDir() + "/agent.yaml"
 		writePrivate(t, file, "network: {bind: 127.0.0.1}\nservices: {dir: ''}\n"+yaml)
-		s, err := config.Resolve(config.Sources{File: file})
+		s, err := config.Resolve(fileSources(t, file))
 		if err == nil {
 			_, err = Check(s)
 		}
@@ -47,7 +47,7 @@ func TestConsulListenerFollowsReloads(t *testing.T) {
 			"api: {address: '127.0.0.1:0', token_file: admin.token}\nconsul: {address: '"+address+"'}\n")
 	}
 	configure("127.0.0.1:0", first)
-	load := func() (*config.Settings, error) { return config.Resolve(config.Sources{File: "agent.yaml"}) }
+	load := func() (*config.Settings, error) { return config.Resolve(fileSources(t, "agent.yaml")) }
 	s, err := load()
 	if err != nil {
 		t.Fatal(err)

@@ -130,7 +130,7 @@ func probeWritable(path string) error {
 }
 
 func dataDirError(path string, err error) error {
-	return fmt.Errorf("cannot use the data directory %s: %w; make it a directory that user %d may write to, or set data_dir to another", path, err, os.Getuid())
+	return fmt.Errorf("cannot use the data directory %s: %w; make it a directory that user %d may write to, or set data_dir to another (none saves no state)", path, err, os.Getuid())
 }
 
 // lockHolder names the process that the lock's file speaks of.

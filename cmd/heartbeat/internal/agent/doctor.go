@@ -2,7 +2,9 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"os"
 	"slices"
@@ -32,6 +34,7 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 	cfg := s.Gossip
 	cfg.Name = NodeName(s)
 	first := gossip.Finding{Check: CheckConfig, Result: gossip.FindingOK, Message: "the settings and the files that they name are valid"}
+	s = withKeyOfRunning(ctx, s, api, info)
 	_, err := Check(s)
 	dirErr := CheckNewDataDir(s) // a check as root would only hide it
 	err = config.Join(err, dirErr)
@@ -46,14 +49,14 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 	skip := func(why, fix string) ([]gossip.Finding, error) {
 		return append(findings, gossip.Finding{Check: "network", Result: gossip.FindingUnchecked, Message: why, Fix: fix}), ctx.Err()
 	}
-	if cfg.Keyring, err = loadKeyring(s); err != nil {
+	if cfg.Keyring, err = loadKeyring(ctx, s); err != nil {
 		return skip("nothing can be tested without the keyring", "")
 	}
 	var members []netip.AddrPort
 	seeds := s.Seeds
 	if api != nil {
 		if info.Encrypted && cfg.Keyring == nil {
-			return skip("the running agent uses a keyring, and these settings name none", "pass the agent's --config or --keyring")
+			return skip("the running agent uses a keyring that these settings do not name", "pass the agent's --config or --keyring")
 		}
 		adopt(&cfg, s, info)
 		members = sampleMembers(ctx, api)
@@ -74,6 +77,27 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 		return skip("nothing can be tested: "+oneLine(err), "")
 	}
 	return append(findings, network...), nil
+}
+
+// withKeyOfRunning drops the default keyring from the settings unless the running agent uses it. That agent may have
+// been given another one, or none, by a flag.
+func withKeyOfRunning(ctx context.Context, s *config.Settings, api *httpapi.Client, info *httpapi.Info) *config.Settings {
+	if api == nil || !s.OwnKeyring {
+		return s
+	}
+	ring, err := gossip.LoadKeyring(s.KeyringPath)
+	if info.Encrypted && errors.Is(err, fs.ErrPermission) {
+		return s // the check of the files advises sudo
+	}
+	if info.Encrypted && err == nil {
+		keys, _ := api.Keys(ctx) // without them, the keyring counts as another one
+		if len(keys) > 0 && keys[0].ID == ring.List()[0].ID {
+			return s
+		}
+	}
+	without := *s
+	without.KeyringPath, without.OwnKeyring = "", false
+	return &without
 }
 
 // adopt fills in what the running agent was started with, where the settings have only a default.

@@ -23,6 +23,7 @@ import (
 	"go.uber.org/goleak"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
@@ -44,7 +45,9 @@ func TestMain(m *testing.M) {
 func childMain(file string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop)
-	resolve := func() (*config.Settings, error) { return config.Resolve(config.Sources{File: file}) }
+	resolve := func() (*config.Settings, error) {
+		return config.Resolve(config.Sources{File: file, Env: stateEnv(os.Getenv("XDG_STATE_HOME"))})
+	}
 	s, err := resolve()
 	if err == nil {
 		err = Run(ctx, Options{Settings: s, Reload: resolve, Version: "test", Stderr: os.Stderr})
@@ -136,9 +139,16 @@ func reservedPort(t *testing.T) string {
 	return fmt.Sprintf("network: {port: %d}\n", testport.Reserve(t, "127.0.0.1"))
 }
 
+func stateEnv(home string) []string { return []string{"XDG_STATE_HOME=" + home} }
+
+// fileSources gives the agents of a test their default files in a directory of that test.
+func fileSources(t *testing.T, file string) config.Sources {
+	return config.Sources{File: file, Env: stateEnv(envtest.StateHome(t))}
+}
+
 func resolve(t *testing.T, pairs ...string) *config.Settings {
 	t.Helper()
-	var src config.Sources
+	src := fileSources(t, "")
 	for _, pair := range pairs {
 		f, err := config.ParseSet(pair)
 		if err != nil {
@@ -266,7 +276,7 @@ func spawn(t *testing.T, yaml string, changes ...func(*exec.Cmd)) *child {
 		t.Fatal(err)
 	}
 	c := &child{cmd: exec.Command(exe), log: &logLines{}, exited: make(chan error, 1)}
-	c.cmd.Env = append(os.Environ(), childVariable+"="+file)
+	c.cmd.Env = append(os.Environ(), childVariable+"="+file, "XDG_STATE_HOME="+envtest.StateHome(t))
 	c.cmd.Stderr, c.cmd.Stdout = c.log, io.Discard
 	for _, change := range changes {
 		change(c.cmd)

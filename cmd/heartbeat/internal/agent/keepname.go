@@ -21,8 +21,13 @@ func NodeName(s *config.Settings) string {
 	if !s.KeepName || s.DataDir == "" || s.Origin("node.name") != "default" {
 		return s.Gossip.Name
 	}
+	return cmp.Or(SavedName(s.DataDir), s.Gossip.Name)
+}
+
+// SavedName returns the name of the node whose state is in a data directory, or "".
+func SavedName(dataDir string) string {
 	read := func(name string) []byte {
-		data, _ := readBounded(filepath.Join(s.DataDir, name), maxKeptBytes) // loading the file reports what is wrong
+		data, _ := readBounded(filepath.Join(dataDir, name), maxKeptBytes) // loading the file reports what is wrong
 		return data
 	}
 	var last identity
@@ -31,7 +36,7 @@ func NodeName(s *config.Settings) string {
 	}
 	var owner storeHeader
 	_ = unseal(snapshotKind, snapshotVersion, read(snapshotName), &owner) // older releases wrote no identity
-	return cmp.Or(owner.Node, s.Gossip.Name)
+	return owner.Node
 }
 
 // nameRemedy tells how an agent gets a former name back.

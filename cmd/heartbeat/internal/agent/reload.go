@@ -55,6 +55,10 @@ func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 			answer.NeedARestart = append(answer.NeedARestart, d.Key)
 		}
 	}
+	if ring := a.node.Keyring(); ring != nil && ring.FileDiffers() {
+		answer.Warnings = append(answer.Warnings, fmt.Sprintf("the keyring %s differs from the keys in use, and a "+
+			"restart would load it; unless that is intended, restore it from another member", a.settings.KeyringPath))
+	}
 	answer.TakenOver = append(answer.TakenOver, accessChanged...)
 	if servicesChanged {
 		answer.TakenOver = append(answer.TakenOver, "the services")
@@ -64,6 +68,9 @@ func (a *agent) reload(ctx context.Context) (httpapi.ReloadAnswer, error) {
 		line = a.log.Warn().Strs("taken_over", answer.TakenOver).Strs("need_a_restart", answer.NeedARestart)
 	}
 	line.Msg("reloaded the configuration")
+	for _, warning := range answer.Warnings {
+		a.log.Warn().Msg(warning)
+	}
 	a.warn(next)
 	return answer, nil
 }

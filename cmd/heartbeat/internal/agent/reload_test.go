@@ -27,7 +27,7 @@ func beginReloadable(t *testing.T, yaml string) *reloadable {
 	t.Helper()
 	r := &reloadable{file: filepath.Join(t.TempDir(), "agent.yaml")}
 	r.rewrite(t, yaml)
-	resolve := func() (*config.Settings, error) { return config.Resolve(config.Sources{File: r.file}) }
+	resolve := func() (*config.Settings, error) { return config.Resolve(fileSources(t, r.file)) }
 	s, err := resolve()
 	if err != nil {
 		t.Fatal(err)
@@ -163,7 +163,7 @@ func TestReloadReadsTheCertificateAnew(t *testing.T) {
 	if err := os.WriteFile(r.file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	resolve := func() (*config.Settings, error) { return config.Resolve(config.Sources{File: r.file}) }
+	resolve := func() (*config.Settings, error) { return config.Resolve(fileSources(t, r.file)) }
 	s, err := resolve()
 	if err != nil {
 		t.Fatal(err)

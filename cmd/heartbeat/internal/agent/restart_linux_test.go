@@ -28,7 +28,7 @@ func awaitSaved(t *testing.T, path, text string) {
 
 func TestLeaveIsSavedBeforeItIsAnnounced(t *testing.T) {
 	for _, byAPI := range []bool{false, true} {
-		peer := begin(t, "peer")
+		peer := begin(t, "peer", "data_dir="+t.TempDir())
 		var inTime atomic.Bool
 		pairs := slices.Concat(baseSettings(t, "n"), []string{"data_dir=" + t.TempDir(), "cluster.seeds=" + peer.gossip})
 		n := beginWith(t, Options{Settings: resolve(t, pairs...), replaceFile: func(path string, data []byte, mode fs.FileMode) error {

@@ -18,7 +18,7 @@ import (
 
 // A peer that got an answer earlier would count a restarted agent toward its majority, without a readmission.
 func TestAgentAnswersNoPeerWhileItLoadsItsSnapshot(t *testing.T) {
-	s := resolve(t, "node.name=a", "api.address=", "data_dir="+t.TempDir())
+	s := resolve(t, "node.name=a", "api.address=", "data_dir="+t.TempDir(), "encryption.keyring=none")
 	if err := os.WriteFile(filepath.Join(s.DataDir, snapshotName), []byte("damaged"), 0o600); err != nil {
 		t.Fatal(err)
 	}

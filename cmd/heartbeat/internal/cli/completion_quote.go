@@ -4,6 +4,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 )
 
 // typeable tells whether a candidate is text that can be typed. JSON has the
@@ -12,12 +14,7 @@ func typeable(candidate string) bool {
 	return !strings.ContainsFunc(candidate, func(r rune) bool { return !unicode.IsPrint(r) || r == utf8.RuneError })
 }
 
-// isPlain tells whether a rune means itself in every shell.
-func isPlain(r rune) bool {
-	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./=:,%+@", r)
-}
-
-func isSpecial(r rune) bool { return !isPlain(r) }
+func isSpecial(r rune) bool { return plaintext.IsShellSpecial(r) }
 
 // writerFor returns how candidates are written for a shell; ok is false for one
 // that must not be offered.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"slices"
@@ -14,8 +15,8 @@ import (
 )
 
 // checkTaskRoles rejects the tasks whose users the agent would refuse.
-func (a *app) checkTaskRoles(file string, agentUser account.Account, declared tasks.Declarations) error {
-	settings, err := config.Resolve(config.Sources{File: file})
+func (a *app) checkTaskRoles(ctx context.Context, file string, agentUser account.Account, declared tasks.Declarations) error {
+	settings, err := config.Resolve(agentSources(ctx, file))
 	if err != nil {
 		return nil // the agent's check reports it
 	}

@@ -17,7 +17,7 @@ import (
 // noteUnknownServices warns about tasks whose services are neither in this host's files nor known to its agent. That is
 // no error, because a service can be registered later, or on a host that has not joined yet.
 func (a *app) noteUnknownServices(c *cli.Context, file string, declared tasks.Declarations) {
-	settings, err := config.Resolve(config.Sources{File: file})
+	settings, err := config.Resolve(agentSources(c.Context, file))
 	if err != nil || !slices.ContainsFunc(declared.Tasks, func(t *tasks.Task) bool { n, _ := t.Services(); return n != nil }) {
 		return // the agent's check reports the error
 	}

@@ -119,7 +119,7 @@ func installedSettings(c *cli.Context) (s *config.Settings, file string, err err
 	if _, err := os.Stat(systemConfigFile); given || errors.Is(err, fs.ErrNotExist) {
 		return s, "", nil
 	}
-	s, err = resolveWith(c, systemConfigFile)
+	s, err = resolveWith(c, agentSources(c.Context, systemConfigFile))
 	return s, systemConfigFile, err
 }
 

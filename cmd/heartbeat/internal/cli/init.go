@@ -16,6 +16,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/cmd/heartbeat/internal/base/account"
+	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/cmd/heartbeat/internal/cli/setup"
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
@@ -93,6 +94,17 @@ func (a *app) initHost(c *cli.Context) error {
 }
 
 func (a *app) initKeyring(c *cli.Context) ([]byte, error) {
+	if !c.IsSet("join") && agent.WasMember(systemDataDir) {
+		// Other hosts may have joined with the generated key. An unused one may be in every copy of a machine image.
+		f, err := safepath.Open(filepath.Join(systemDataDir, config.OwnKeyringName))
+		if err == nil {
+			defer f.Close()
+			return usertext.Read(f, maxSecret)
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("cannot read the key of this host's cluster: %w", err)
+		}
+	}
 	if !c.IsSet("join") {
 		key, err := gossip.GenerateKey(256)
 		if err != nil {
@@ -135,7 +147,7 @@ func nextSteps(host setup.Host, address string, running bool) string {
 	}
 	b.WriteString("\nOpen port 7946 between the hosts for UDP and TCP. Then start the services:\n  systemctl enable --now heartbeat heartbeat-tasks\n")
 	if running {
-		b.WriteString("\nThe agent is already running. It stays unsecured until you run:\n  systemctl restart heartbeat\n")
+		b.WriteString("\nThe agent is already running. To apply these files, run:\n  systemctl restart heartbeat\n")
 	}
 	if len(host.Voters) > 0 {
 		fmt.Fprintf(&b, "\nLeader election begins when %s joined.\n", clean(listed(host.Voters))+map[bool]string{true: " has", false: " have"}[len(host.Voters) == 1])

@@ -38,6 +38,9 @@ func (a *app) reloadCmd() *cli.Command {
 
 func reloadText(r *httpapi.ReloadAnswer) string {
 	text := changeLine("reloaded", r.TakenOver) + changeLine("needs a restart", r.NeedARestart)
+	for _, warning := range r.Warnings {
+		text += "warning: " + clean(warning) + "\n"
+	}
 	return cmp.Or(text, "nothing has changed\n")
 }
 

@@ -66,6 +66,7 @@ func runScripts(t *testing.T, dir string) {
 				return err
 			}
 			env.Defer(func() { _ = os.RemoveAll(dir) }) // only sockets of ended agents
+			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, ".state"))
 			env.Setenv("SOCK", "unix:"+dir)
 			env.Setenv("DOCKER_HOST", "unix://"+dir+"/no-docker") // `fault list` must not see the machine's containers
 			// Members keep contacting a killed agent's port, so no agent of another test may get it.

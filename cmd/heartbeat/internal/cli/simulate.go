@@ -17,6 +17,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/simulator"
 	"heartbeat/simulator/kernelfault"
@@ -276,12 +277,7 @@ func commandLine(c *cli.Context) string {
 }
 
 // quoted writes a word as a shell takes it.
-func quoted(word string) string {
-	if word != "" && !strings.ContainsFunc(word, isSpecial) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
+func quoted(word string) string { return plaintext.ShellWord(word) }
 
 // finish ends the display of progress. The error is that of running.
 func (s *simulation) finish(err error) error {

@@ -23,7 +23,8 @@ func TestShownValuesChangeNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			got.origin = want.origin
-			if fmt.Sprint(*got) != fmt.Sprint(*want) { // an empty list equals nil
+			got.DefaultDataDir, got.OwnKeyring = want.DefaultDataDir, want.OwnKeyring // they follow from the origin
+			if fmt.Sprint(*got) != fmt.Sprint(*want) {                                // an empty list equals nil
 				t.Errorf("with %v, setting %s=%s changes the settings", given, shown.Setting.Key, shown.Value)
 			}
 		}

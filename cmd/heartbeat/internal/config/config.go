@@ -33,6 +33,8 @@ type Settings struct {
 	Seeds []string
 	// KeyringPath is the file with the encryption keys; empty: no encryption.
 	KeyringPath string
+	// OwnKeyring says that no setting names KeyringPath, so the founder of a cluster generates the file.
+	OwnKeyring bool
 	// API is the local HTTP API.
 	API API
 	// DNS is the name server for services and members.
@@ -41,6 +43,8 @@ type Settings struct {
 	Consul Consul
 	// DataDir is where the agent keeps what a restart needs; empty: nowhere.
 	DataDir string
+	// DefaultDataDir says that no setting names DataDir.
+	DefaultDataDir bool
 	// ServicesDir has a file for each service of the machine; empty: there are none.
 	ServicesDir string
 	// Instances are the service definitions in the configuration file itself.
@@ -54,7 +58,8 @@ type Settings struct {
 	// Log is how the agent logs.
 	Log Log
 
-	origin map[string]assignment
+	origin               map[string]assignment
+	noDataDir, noKeyring bool // the setting is none
 }
 
 // API says where and for whom the HTTP API answers.

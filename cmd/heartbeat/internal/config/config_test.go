@@ -230,7 +230,7 @@ func TestFilesThatCannotBeRead(t *testing.T) {
 
 func TestShowNamesEachSource(t *testing.T) {
 	file := write(t, "probe:\n  interval: 2s\n")
-	s, err := Resolve(Sources{File: file, Env: []string{"HEARTBEAT_LOG_LEVEL=debug"}, Flags: set(t, "node.name=n1")})
+	s, err := Resolve(Sources{File: file, Env: []string{"HEARTBEAT_LOG_LEVEL=debug"}, Flags: set(t, "node.name=n1", "data_dir=none")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -248,7 +248,8 @@ func TestShowNamesEachSource(t *testing.T) {
 		"log.level":      "debug environment variable HEARTBEAT_LOG_LEVEL",
 		"node.name":      "n1 flag --set node.name",
 		"probe.timeout":  "400ms default",
-		"data_dir":       "- default",
+		"api.socket":     "- default",
+		"data_dir":       "none flag --set data_dir",
 	}
 	for key, w := range want {
 		if lines[key] != w {

@@ -12,7 +12,12 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
+
+// isWritable is also false on a read-only file system.
+func isWritable(path string) bool { return unix.Access(path, unix.W_OK) == nil }
 
 // explainDenied adds to an error about a file that this process may not use
 // whose file it is and whose it must be. Services run as a user of their own, and

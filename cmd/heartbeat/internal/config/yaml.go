@@ -75,9 +75,13 @@ func (r *reader) setting(d Setting, node *yaml.Node) {
 			a.values = append(a.values, key.Value+"="+text)
 		})
 	case d.Many() && node.Kind == yaml.SequenceNode:
+		split := usertext.List
+		if d.Key == "cluster.seeds" {
+			split = splitSeeds
+		}
 		for _, item := range node.Content {
 			text, _ := r.Scalar(d.Key, d.Kind, prefixed(item))
-			if len(usertext.List(text)) > 1 {
+			if len(split(text)) > 1 {
 				r.Wrong(item, "%s: %q contains several values: put each on its own line", d.Key, text)
 			}
 			a.values = append(a.values, text)

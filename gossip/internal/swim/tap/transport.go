@@ -60,7 +60,7 @@ func (t *Tap) Wrap(inner memberlist.Transport) memberlist.NodeAwareTransport {
 	if l, ok := inner.(listening); ok && !t.cfg.CarryInAcks {
 		l.SetAccepted(func(conn net.Conn) net.Conn {
 			t.Streams.Add(1)
-			return t.Hush.Accepted(conn)
+			return t.Hush.Accepted(t.inspectStream(conn))
 		})
 	}
 	if r, ok := inner.(refusing); ok && t.cfg.Verdicts {

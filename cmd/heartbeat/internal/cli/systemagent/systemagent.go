@@ -18,8 +18,8 @@ import (
 const (
 	User       = "heartbeat"
 	ConfigDir  = "/etc/heartbeat"
-	ConfigFile = ConfigDir + "/agent.yaml"
-	DataDir    = "/var/lib/heartbeat"
+	ConfigFile = config.UnitConfigFile
+	DataDir    = config.UnitDataDir
 )
 
 // Verifier checks the connections of an API client.

@@ -131,7 +131,9 @@ func (c *collector) configuration(src Sources) {
 	}
 	for _, path := range slices.DeleteFunc(paths, func(path string) bool { return path == "" }) {
 		data, err := usertext.ReadFile(path, maxFile)
-		if c.secrets.fromSecretFile(string(data)); err != nil {
+		c.secrets.fromSecretFile(string(data))
+		notGenerated := s.OwnKeyring && path == s.KeyringPath && errors.Is(err, fs.ErrNotExist)
+		if err != nil && !notGenerated {
 			c.add("the search for copies of the secret in "+path, nil, err)
 		}
 	}

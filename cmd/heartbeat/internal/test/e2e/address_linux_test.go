@@ -73,7 +73,7 @@ func TestLateIPv4Lease(t *testing.T) {
 	for name, c := range map[string]struct{ lease, setting string }{
 		"same lease":  {"10.9.0.2", "NETWORK_BIND"},
 		"new lease":   {"10.9.0.7", "NETWORK_BIND"},
-		"no data_dir": {"10.9.0.2", "DATA_DIR="},
+		"no data_dir": {"10.9.0.2", "DATA_DIR=none"},
 		"interface":   {"10.9.0.2", "NETWORK_BIND=eth0"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -201,10 +201,10 @@ func TestAgentCannotJoin(t *testing.T) {
 		wantThere    []string
 	}{
 		{"another key", []string{"ENCRYPTION_KEYRING=" + ring}, []string{"ENCRYPTION_KEYRING=" + other}, "",
-			[]string{"another encryption key"}, []string{"no installed keys could decrypt"}},
-		{"no key, they have one", []string{"ENCRYPTION_KEYRING=" + ring}, nil, "",
+			[]string{"another encryption key", "copy its keyring", "--keyring FILE"}, []string{"no installed keys could decrypt"}},
+		{"no key, they have one", []string{"ENCRYPTION_KEYRING=" + ring}, []string{"ENCRYPTION_KEYRING=none"}, "",
 			[]string{"give this node the cluster's keyring"}, []string{"not encrypted"}},
-		{"a key, they have none", nil, []string{"ENCRYPTION_KEYRING=" + ring}, "",
+		{"a key, they have none", []string{"ENCRYPTION_KEYRING=none"}, []string{"ENCRYPTION_KEYRING=" + ring}, "",
 			[]string{"it answered in plain text"}, []string{"encrypted"}},
 		{"another cluster", []string{"CLUSTER_NAME=blue"}, []string{"CLUSTER_NAME=green"}, "",
 			[]string{"cluster", "green"}, []string{"it belongs to another cluster", "green"}},
@@ -253,7 +253,7 @@ func TestAgentCannotJoin(t *testing.T) {
 // What the command line tool says, and its exit codes.
 func TestCommandFails(t *testing.T) {
 	token := write(t, 0o600, "the-token-that-the-agent-wants-0123456789\n")
-	a := newAgent(t, "n1", "API_TOKEN_FILE="+token)
+	a := newAgent(t, "n1", "API_TOKEN_FILE="+token, "ENCRYPTION_KEYRING=none")
 	var err error
 	if a.client, err = httpapi.NewClient(httpapi.ClientConfig{Address: a.api, Token: "the-token-that-the-agent-wants-0123456789"}); err != nil {
 		t.Fatal(err)

@@ -25,8 +25,10 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
+	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/testtier"
@@ -135,6 +137,7 @@ func newAgent(t *testing.T, name string, env ...string) *agent {
 	a := &agent{t: t, name: name, home: home, api: "unix:" + filepath.Join(home, "api.sock"), binary: program}
 	a.env = []string{
 		"PATH=" + os.Getenv("PATH"),
+		"XDG_STATE_HOME=" + envtest.StateHome(t),
 		"HEARTBEAT_NODE_NAME=" + name,
 		"HEARTBEAT_NETWORK_BIND=127.0.0.1",
 		// With port 0, another test's agent could take the port of a stopped one, and receive its cluster's gossip.
@@ -154,11 +157,31 @@ func newAgent(t *testing.T, name string, env ...string) *agent {
 	return a
 }
 
+// sharedKeyring returns the file with the key that the test's agents have by default.
+func sharedKeyring(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(envtest.StateHome(t), "heartbeat", config.OwnKeyringName)
+	key, err := gossip.GenerateKey(256)
+	if err == nil {
+		err = os.MkdirAll(filepath.Dir(path), 0o700)
+	}
+	if err == nil {
+		_, err = gossip.CreateKeyring(path, key)
+	}
+	if err != nil && !errors.Is(err, os.ErrExist) {
+		t.Fatal(err)
+	}
+	return path
+}
+
 // run starts the process without waiting for anything.
 func (a *agent) run(args ...string) {
 	a.t.Helper()
 	a.cmd = exec.Command(a.binary, append([]string{"agent"}, args...)...)
 	a.cmd.Env = a.env
+	if a.binary != program { // an earlier release or another host, which the operator gives the key; a.env overrides it
+		a.cmd.Env = append([]string{"HEARTBEAT_ENCRYPTION_KEYRING=" + sharedKeyring(a.t)}, a.env...)
+	}
 	a.cmd.Stdout, a.cmd.Stderr = a, a
 	if err := a.cmd.Start(); err != nil {
 		a.t.Fatalf("start %s: %v", a.name, err)

@@ -69,7 +69,7 @@ func TestHistoryTellsOfAFailoverAfterACrash(t *testing.T) {
 
 func TestHistoryWithoutADataDirectorySaysWhereItBegins(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, "n1", "DATA_DIR=")
+	a := newAgent(t, "n1", "DATA_DIR=none")
 	a.start()
 	wantIn(t, a.succeed("events", "--since", "2d"), "no events from before", "joined     n1")
 	_, errs, _ := heartbeat(t, nil, "events", "--since", "2d", "--kind", "failed", "--address", a.api)

@@ -120,6 +120,16 @@ func TestPackageOnDebian(t *testing.T) {
 	m.shows(others+"alive", "127.0.0.1:7946")
 	m.shows("heartbeat members --state alive", "127.0.0.2:7947")
 
+	// The check before the restart knows the unit's variables.
+	m.sh(`cp /etc/heartbeat/agent.yaml /root; sed -i '/^encryption:/,$d' /etc/heartbeat/agent.yaml`)
+	wantIn(t, m.sh("heartbeat config check 2>&1 || true"), "has no key")
+	m.sh("echo 'HEARTBEAT_ENCRYPTION_KEYRING=\"/var/lib/heartbeat/keyring.json\"' >/run/variables; chmod 600 /run/variables")
+	for _, line := range []string{"Environment=HEARTBEAT_ENCRYPTION_KEYRING=/var/lib/heartbeat/keyring.json", "EnvironmentFile=/run/variables"} {
+		m.sh("d=/run/systemd/system/heartbeat.service.d; mkdir -p $d; printf '[Service]\\n" + line + "\\n' >$d/key.conf; systemctl daemon-reload")
+		wantIn(t, m.sh("heartbeat config check"), "is valid")
+	}
+	m.sh("rm -r /run/systemd/system/heartbeat.service.d; systemctl daemon-reload; cp /root/agent.yaml /etc/heartbeat")
+
 	// What the other program would refuse must not end the agent that runs.
 	process = m.sh("systemctl show -P MainPID heartbeat")
 	m.sh("cp /etc/heartbeat/agent.yaml /root; echo 'prob: {}' >>/etc/heartbeat/agent.yaml")

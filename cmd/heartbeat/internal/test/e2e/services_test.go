@@ -227,7 +227,7 @@ func TestRestartMovesNoTraffic(t *testing.T) {
 			name := "keeps-" + kept
 			owner := newAgent(t, name, "SERVICES_DIR="+dir, "CLUSTER_SEEDS="+seed.Advertise, fmt.Sprint("NETWORK_PORT=", testport.Reserve(t, "127.0.0.1")))
 			if kept == "nothing" {
-				owner.env = append(owner.env, "HEARTBEAT_DATA_DIR=")
+				owner.env = append(owner.env, "HEARTBEAT_DATA_DIR=none")
 			}
 			var told time.Time                                        // since when it is passing, by the second
 			serves := func(since time.Time, agents ...*agent) error { // by the word of its own agent

@@ -73,7 +73,7 @@ func TestAdvertisedNameKeepsThePrivateAddressOfANAT(t *testing.T) {
 		h := wan.site(n).host(fmt.Sprintf("192.168.%d.1/24", n))
 		h.do("ip", "route", "add", "default", "via", fmt.Sprintf("192.168.%d.254", n))
 		h = h.withHosts(fmt.Sprintf("10.70.%d.1 me", n), fmt.Sprintf("192.168.%d.1 me", n))
-		return h.launch(fmt.Sprint("n", n), append(settings, "NETWORK_ADVERTISE=me", "DATA_DIR=")...)
+		return h.launch(fmt.Sprint("n", n), append(settings, "NETWORK_ADVERTISE=me", "DATA_DIR=none")...)
 	}
 	for _, a := range []*agent{behindNAT(1), behindNAT(2, "CLUSTER_SEEDS=10.70.1.1")} {
 		eventually(t, a.lists("n1 10.70.1.1", "n2 10.70.2.1"))

@@ -45,9 +45,9 @@ func (h named) staysAt(a *agent, address string, releases ...string) {
 	}
 }
 
-func TestNamedMemberKeepsItsAddressAcrossTheLastRelease(t *testing.T) {
+func TestNamedMemberKeepsItsAddressAcrossReleases(t *testing.T) {
 	testtier.System(t)
-	_, old := buildCommit(t, lastRelease)
+	_, old := buildCommit(t, lastWithWideNames)
 	t.Parallel()
 	t.Run("on IPv6", func(t *testing.T) {
 		l := newLAN(t)

@@ -73,6 +73,7 @@ func startAgent(t *testing.T) *agent {
 	args := []string{"agent"}
 	for _, setting := range []string{
 		"node.name=n1", "cluster.name=samples", "network.bind=127.0.0.1", "network.port=0", "leave.rejoin=true",
+		"encryption.keyring=none", // the samples are those of a cluster without a key
 		"api.address=unix:" + a.socket, "dns.address=" + a.dns, "data_dir=" + a.home + "/data", "services.dir=" + a.home + "/services",
 	} {
 		args = append(args, "--set", setting)

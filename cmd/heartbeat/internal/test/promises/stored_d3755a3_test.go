@@ -30,7 +30,8 @@ func startOn(t *testing.T, files map[string][]byte, settings ...string) *agent {
 	for _, setting := range append([]string{
 		"node.name=n1", "cluster.name=samples", "network.bind=127.0.0.1", "network.port=0", "api.address=unix:" + a.socket,
 		"data_dir=" + a.home + "/data", "sessions.retention=0s",
-		"events.max_age=87600h", // the maximum, which covers the samples until 2036
+		"encryption.keyring=none", // the samples are those of a cluster without a key
+		"events.max_age=87600h",   // the maximum, which covers the samples until 2036
 	}, settings...) {
 		args = append(args, "--set", setting)
 	}

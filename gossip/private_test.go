@@ -1,0 +1,87 @@
+package gossip_test
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"heartbeat/gossip"
+	"heartbeat/simulator/gossiptest"
+)
+
+func randomKeyring(t *testing.T) *gossip.Keyring {
+	key, _ := gossip.GenerateKey(256)
+	ring, err := gossip.NewKeyring(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ring
+}
+
+func TestStartNeedsAKeyBeyondLoopback(t *testing.T) {
+	links, _ := net.Interfaces()
+	loopback := links[slices.IndexFunc(links, func(l net.Interface) bool { return l.Flags&net.FlagLoopback != 0 })].Name
+	for name, tc := range map[string]struct {
+		edit    func(*gossip.Config)
+		refused bool
+	}{
+		"the defaults":           {func(*gossip.Config) {}, true},
+		"all IPv6 addresses":     {func(c *gossip.Config) { c.Bind = "::" }, true},
+		"loopback is advertised": {func(c *gossip.Config) { c.Advertise = "127.0.0.1" }, true},
+		"a loopback address":     {func(c *gossip.Config) { c.Bind = "127.0.0.1" }, false},
+		"the loopback interface": {func(c *gossip.Config) { c.Bind = loopback }, false},
+		"a key":                  {func(c *gossip.Config) { c.Keyring = randomKeyring(t) }, false},
+		"insecure":               {func(c *gossip.Config) { c.Insecure = true }, false},
+	} {
+		cfg := gossip.LAN()
+		cfg.Port = 0
+		tc.edit(&cfg)
+		node, err := gossip.Start(t.Context(), cfg)
+		if err == nil {
+			node.Close()
+		}
+		if (err != nil) != tc.refused || strings.Contains(fmt.Sprint(err), "Config.Insecure") != tc.refused {
+			t.Errorf("%s: Start returned %v", name, err)
+		}
+	}
+}
+
+// The first host of a cluster without a key returns with one that it has generated.
+func TestLoneNodeReportsPlaintextPeers(t *testing.T) {
+	t.Parallel()
+	reports := func(n *gossip.Node) bool {
+		return slices.ContainsFunc(n.Problems(), func(p gossip.Problem) bool { return p.Code == "plaintext_peers" })
+	}
+	for _, size := range []int{2, 5} {
+		for _, crash := range []bool{false, true} {
+			gossiptest.Run(t, 1, func(t *testing.T, network *gossiptest.Network) {
+				f := newFleet(t, network, size, nil)
+				f.converge()
+				for _, n := range f.nodes[1:] {
+					n.SetSeeds([]string{fleetSeed}) // as the agent does
+				}
+				if !crash {
+					_ = f.nodes[0].Leave(t.Context())
+				}
+				f.nodes[0].Close()
+				cfg := f.config("n1", fleetSeed, false)
+				cfg.Keyring = randomKeyring(t)
+				first := f.startWith(cfg)
+				f.nodes[0] = first
+				if _, ok := network.Await(30*time.Second, func() bool { return reports(first) }); !ok {
+					t.Fatalf("%d nodes, crash %v: the problems are %v", size, crash, first.Problems())
+				}
+
+				cfg = f.config("keyed", "10.0.1.1:7946", false)
+				cfg.Keyring = first.Keyring()
+				f.nodes = append(f.nodes, f.startWith(cfg))
+				if _, err := f.nodes[size].Join(t.Context(), []string{fleetSeed}); err != nil || reports(first) {
+					t.Errorf("after a join with the error %v, the problems are %v", err, first.Problems())
+				}
+			})
+		}
+	}
+}
