@@ -132,6 +132,17 @@ func notOpened(err error) error {
 	return badRequest(err.Error(), "see docs/features/sessions.md for the limits")
 }
 
+// awaitDurable must precede the response to an open or a close.
+func awaitDurable(r *http.Request, k *sessions.Manager, ids ...string) error {
+	err := k.AwaitDurable(r.Context(), ids...)
+	if errors.Is(err, sessions.ErrNotDurable) {
+		return newProblem(http.StatusInsufficientStorage, ProblemNotSaved,
+			"the change is in effect, but a crash of the agent would undo it, because "+err.Error(),
+			"repeat the request, or use another node; `heartbeat status` shows what is wrong with the disk or the network")
+	}
+	return err
+}
+
 func (s *Server) postSession(w http.ResponseWriter, r *http.Request) error {
 	var req SessionRequest
 	k, err := s.sessionRequest(r, &req)
@@ -141,6 +152,9 @@ func (s *Server) postSession(w http.ResponseWriter, r *http.Request) error {
 	own, err := k.Open(req.terms())
 	if err != nil {
 		return notOpened(err)
+	}
+	if err := awaitDurable(r, k, own.ID); err != nil {
+		return err
 	}
 	WriteJSON(w, s.toOwnSession(s.self(), own))
 	return nil
@@ -153,12 +167,17 @@ func (s *Server) postSessions(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	batch := make([]session.Session, len(req.Sessions))
+	ids := make([]string, len(batch))
 	for i := range batch {
 		batch[i] = req.Sessions[i].terms()
+		ids[i] = batch[i].ID
 	}
 	out := SessionEpochs{Node: s.self(), Epochs: make([]uint64, 0, len(batch))}
 	if err := k.OpenAll(batch, func(own *session.Own) { out.Epochs = append(out.Epochs, own.Epoch) }); err != nil {
 		return notOpened(err)
+	}
+	if err := awaitDurable(r, k, ids...); err != nil {
+		return err
 	}
 	WriteJSON(w, out)
 	return nil
@@ -167,10 +186,15 @@ func (s *Server) postSessions(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) postSessionsClose(w http.ResponseWriter, r *http.Request) error {
 	var req SessionIDs
 	k, err := s.sessionRequest(r, &req)
-	if err == nil {
-		WriteJSON(w, SessionsUnknown{append([]string{}, k.CloseAll(req.IDs)...)})
+	if err != nil {
+		return err
 	}
-	return err
+	unknown := k.CloseAll(req.IDs)
+	if err := awaitDurable(r, k, req.IDs...); err != nil {
+		return err
+	}
+	WriteJSON(w, SessionsUnknown{append([]string{}, unknown...)})
+	return nil
 }
 
 func (s *Server) postSessionBeats(w http.ResponseWriter, r *http.Request) error {
@@ -213,7 +237,13 @@ func (s *Server) postSessionClose(w http.ResponseWriter, r *http.Request) error 
 	if err != nil {
 		return err
 	}
-	if id := r.PathValue("id"); !k.Close(id) {
+	id := r.PathValue("id")
+	wasOpen := k.Close(id)
+	// A 404 waits too, because the request may repeat a close that is not durable yet.
+	if err := awaitDurable(r, k, id); err != nil {
+		return err
+	}
+	if !wasOpen {
 		return noSuchSession(id)
 	}
 	WriteJSON(w, struct{}{})

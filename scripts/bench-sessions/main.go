@@ -1,7 +1,7 @@
 //go:build linux
 
-// Bench-sessions measures sessions on three agents with data directories, beside Redis with two replicas and
-// appendfsync everysec. CPU time is that of all three servers. It exits 1 if a target is missed.
+// Bench-sessions measures sessions on three agents with data directories, beside Redis with two replicas: once with
+// its defaults, and once at equal durability. CPU time is that of all three servers. It exits 1 if a target is missed.
 package main
 
 import (
@@ -24,9 +24,10 @@ import (
 var (
 	program = flag.String("heartbeat", "bin/heartbeat", "the `binary` to measure")
 	old     = flag.String("old", "", "a `binary` without the release queue, to compare releases with (default: one process per release of -heartbeat)")
-	against = flag.String("against", "", "the `binary` of an earlier release, whose opens and keepalives may be at most 10% faster")
+	against = flag.String("against", "", "the `binary` of an earlier release, to compare with; its keepalives may be at most 10% faster")
 	count   = flag.Int("sessions", 100_000, "sessions in the comparison with Redis; growth is measured up to ten times as many")
-	rounds  = flag.Int("rounds", 3, "rounds of each comparison; the one with the median ratio is shown")
+	rounds  = flag.Int("rounds", 3, "rounds of each comparison; the median is shown")
+	only    = flag.Bool("compare", false, "run only the comparison, without the cost of releases and the growth")
 )
 
 const (
@@ -48,7 +49,11 @@ func main() {
 	var stop context.CancelFunc
 	interrupted, stop = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	for _, part := range []func() error{againstRedis, againstRelease, releases, growth} {
+	parts := []func() error{compare, releases, growth}
+	if *only {
+		parts = parts[:1]
+	}
+	for _, part := range parts {
 		if err := part(); err != nil {
 			log.Fatal(err)
 		}
@@ -73,86 +78,6 @@ func uuids(n int) []string {
 		ids[i] = fmt.Sprintf("%08x-%04x-%04x-%04x-%012x", a>>32, a>>16&0xffff, a&0xffff, b>>48, b&(1<<48-1))
 	}
 	return ids
-}
-
-// store is what both systems offer. An operation returns when it is replicated.
-type store interface {
-	open(ids []string, ttl time.Duration) error
-	keepAlive(ids []string) error
-	measure(func() error) (cpu time.Duration, err error)
-	stop()
-}
-
-// operations are measured in this order. A reopen is an open of a session that is open.
-var operations = [...]string{"open", "keepalive", "reopen"}
-
-type perOperation [len(operations)]float64
-
-// rates returns the operations per CPU second.
-func rates[S store](start func() (S, error), ids []string) (perSecond perOperation, err error) {
-	s, err := start()
-	defer s.stop()
-	if err != nil {
-		return perSecond, err
-	}
-	open := func() error { return s.open(ids, ttl) }
-	renew := func() (err error) {
-		for i := 0; i < keepalives && err == nil; i++ {
-			err = s.keepAlive(ids)
-		}
-		return err
-	}
-	perSession := perOperation{1, keepalives, 1}
-	for i, operation := range []func() error{open, renew, open} {
-		cpu, err := s.measure(operation)
-		if err != nil {
-			return perSecond, err
-		}
-		perSecond[i] = perSession[i] * float64(len(ids)) / cpu.Seconds()
-	}
-	return perSecond, nil
-}
-
-func againstRedis() error { return compare("redis", startRedis, perOperation{0.5, 2, 0}) }
-
-// againstRelease has no target for reopens, which releases up to 0.9.0 neither replicate nor save.
-func againstRelease() error {
-	if *against == "" {
-		return nil
-	}
-	fmt.Println()
-	return compare("earlier", func() (*agents, error) { return startAgents(*against) }, perOperation{0.9, 0.9, 0})
-}
-
-// compare prints our rates beside a peer's. A target is the least ratio, or 0 if there is none.
-func compare[S store](peerName string, startPeer func() (S, error), targets perOperation) error {
-	var pairs [len(operations)][][]float64 // ratio, ours, the peer's
-	for range *rounds {
-		ids := uuids(*count)
-		ours, err := rates(func() (*agents, error) { return startAgents(*program) }, ids)
-		if err != nil {
-			return err
-		}
-		peer, err := rates(startPeer, ids)
-		if err != nil {
-			return fmt.Errorf("%s: %w", peerName, err)
-		}
-		for i := range pairs {
-			pairs[i] = append(pairs[i], []float64{ours[i] / peer[i], ours[i], peer[i]})
-		}
-	}
-	fmt.Printf("Per CPU second of three servers, %d sessions\n", *count)
-	fmt.Printf("operation   heartbeat  %9s  ratio  (min-max)    target\n", peerName)
-	for i, name := range operations {
-		slices.SortFunc(pairs[i], slices.Compare)
-		median, target := pairs[i][(*rounds-1)/2], "-"
-		if targets[i] > 0 {
-			target = fmt.Sprintf("%.1f %s", targets[i], verdict(median[0] >= targets[i]))
-		}
-		fmt.Printf("%-10s  %9.0f  %9.0f  %5.2f  (%.2f-%.2f)  %s\n",
-			name, median[1], median[2], median[0], pairs[i][0][0], pairs[i][*rounds-1][0], target)
-	}
-	return nil
 }
 
 // releaseCost is the CPU time of the agents, the releaser and its program from expiry to release, per session.

@@ -3,14 +3,11 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,7 +39,7 @@ func (g group) cpu() (total time.Duration, err error) {
 func (g group) measure(work func() error) (time.Duration, error) {
 	before, errBefore := g.cpu()
 	err := work()
-	time.Sleep(1200 * time.Millisecond) // both systems sync within a second
+	time.Sleep(time.Second) // for the replication and the writes that no response waits for
 	after, errAfter := g.cpu()
 	return after - before, errors.Join(errBefore, err, errAfter)
 }
@@ -95,7 +92,7 @@ func startAgents(binary string) (a *agents, err error) {
 		a.clients = append(a.clients, client)
 	}
 	// A first session shows that the owner has found both replicas.
-	return a, a.open([]string{"first"}, ttl)
+	return a, errors.Join(a.open([]string{"first"}, ttl), a.replicated())
 }
 
 func (a *agents) restartOwner() error {
@@ -110,11 +107,16 @@ func (a *agents) open(ids []string, ttl time.Duration) error {
 	for i, id := range ids {
 		batch[i] = httpapi.SessionRequest{ID: id, TTLMS: ttl.Milliseconds(), Note: note}
 	}
-	if _, err := a.clients[0].OpenSessions(interrupted, batch); err != nil {
+	_, err := a.clients[0].OpenSessions(interrupted, batch)
+	return err
+}
+
+func (a *agents) connect() (open func(id string) error, err error) {
+	client, err := httpapi.NewClient(httpapi.ClientConfig{Address: a.clients[0].Address(), Timeout: time.Minute})
+	return func(id string) error {
+		_, err := client.OpenSession(interrupted, httpapi.SessionRequest{ID: id, TTLMS: ttl.Milliseconds(), Note: note})
 		return err
-	}
-	time.Sleep(500 * time.Millisecond) // an old agent counts only the shards that it has begun to send
-	return a.replicated()
+	}, err
 }
 
 func (a *agents) replicated() error {
@@ -136,90 +138,4 @@ func (a *agents) keepAlive(ids []string) error {
 		return fmt.Errorf("%d sessions are unknown", len(unknown))
 	}
 	return err
-}
-
-// redis holds each session as a key with an expiry.
-type redis struct {
-	group
-	conn    net.Conn
-	replies *bufio.Reader
-}
-
-const (
-	redisHost = "127.35.7.4"
-	pipeline  = 1000
-)
-
-func startRedis() (r *redis, err error) {
-	r = &redis{}
-	if r.Group, err = rig.NewGroup(interrupted, "bench-sessions-"); err != nil {
-		return r, err
-	}
-	for i, port := range []string{"6390", "6391", "6392"} {
-		dir := filepath.Join(r.Dir, port)
-		if err := os.Mkdir(dir, 0o700); err != nil {
-			return r, err
-		}
-		args := []string{"--bind", redisHost, "--port", port, "--dir", dir, "--save", "", "--appendonly", "yes",
-			"--appendfsync", "everysec", "--repl-diskless-sync-delay", "0", "--protected-mode", "no"}
-		ready := "Ready to accept connections"
-		if i > 0 {
-			args, ready = append(args, "--replicaof", redisHost, "6390"), "Background AOF rewrite finished successfully"
-		}
-		err := r.Start(port, append([]string{"redis-server"}, args...)...)
-		if err == nil {
-			err = r.awaitLog(port, ready, 1)
-		}
-		if err != nil {
-			return r, err
-		}
-	}
-	if r.conn, err = net.Dial("tcp", redisHost+":6390"); err != nil {
-		return r, err
-	}
-	r.replies = bufio.NewReader(r.conn)
-	return r, r.open([]string{"first"}, ttl)
-}
-
-// each pipelines one command per ID, and then waits for both replicas.
-func (r *redis) each(ids []string, want string, command func(id string) []string) error {
-	for part := range slices.Chunk(ids, pipeline) {
-		commands := make([][]string, len(part))
-		for i, id := range part {
-			commands[i] = command(id)
-		}
-		if err := r.send(want, commands...); err != nil {
-			return err
-		}
-	}
-	return r.send(":2", []string{"WAIT", "2", "60000"})
-}
-
-func (r *redis) send(want string, commands ...[]string) error {
-	var request []byte
-	for _, words := range commands {
-		request = fmt.Appendf(request, "*%d\r\n", len(words))
-		for _, word := range words {
-			request = fmt.Appendf(request, "$%d\r\n%s\r\n", len(word), word)
-		}
-	}
-	if _, err := r.conn.Write(request); err != nil {
-		return err
-	}
-	for range commands {
-		if reply, err := r.replies.ReadString('\n'); err != nil || strings.TrimSpace(reply) != want {
-			return errors.Join(fmt.Errorf("%s returned %q, want %q", commands[0][0], reply, want), err)
-		}
-	}
-	return nil
-}
-
-func (r *redis) open(ids []string, ttl time.Duration) error {
-	ms := fmt.Sprint(ttl.Milliseconds())
-	return r.each(ids, "+OK", func(id string) []string { return []string{"SET", id, note, "PX", ms} })
-}
-
-func (r *redis) keepAlive(ids []string) error {
-	ms := fmt.Sprint(ttl.Milliseconds())
-	return r.each(ids, ":1", func(id string) []string { return []string{"PEXPIRE", id, ms} })
 }

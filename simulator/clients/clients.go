@@ -2,6 +2,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,6 +24,8 @@ const (
 	sessionID = "n%d-%d"
 	// beatsAtOnce fit into one request.
 	beatsAtOnce = 3000
+	// opensAtOnce share their wait for a replica.
+	opensAtOnce = 32
 )
 
 // server is a program beside a node that has clients.
@@ -63,13 +66,28 @@ func (s *server) beat(ctx context.Context, api API) error {
 		if err != nil {
 			return fmt.Errorf("keep %d sessions: %w", len(ids), err)
 		}
-		for _, id := range unknown {
-			if _, err := api.OpenSession(ctx, httpapi.SessionRequest{ID: id, TTLMS: s.ttl.Milliseconds()}); err != nil {
-				return fmt.Errorf("open the session %s: %w", id, err)
+		for part := range slices.Chunk(unknown, opensAtOnce) {
+			if err := s.open(ctx, api, part); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
+}
+
+// open opens sessions concurrently, and returns the first error.
+func (s *server) open(ctx context.Context, api API, ids []string) error {
+	var opens sync.WaitGroup
+	errs := make([]error, len(ids))
+	for i, id := range ids {
+		opens.Go(func() {
+			if _, err := api.OpenSession(ctx, httpapi.SessionRequest{ID: id, TTLMS: s.ttl.Milliseconds()}); err != nil {
+				errs[i] = fmt.Errorf("open the session %s: %w", id, err)
+			}
+		})
+	}
+	opens.Wait()
+	return cmp.Or(errs...)
 }
 
 // Session returns the id of the session of a node's client.

@@ -19,13 +19,17 @@ type replication struct {
 	sender *session.Replicator
 	taken  map[string][]session.Taken // by owner, the shards that this node has yet to confirm
 	due    time.Time                  // of the next batch; zero if nothing waits
+
+	waits  []*replicaWait
+	prompt time.Time // when the changes of waits are sent at the latest; zero if they have been
 }
 
 func (r *replication) sendBy(due time.Time) { r.due = sooner(r.due, due) }
 
-// flush returns the batch once it is due. Urgent changes are sent and confirmed at once, because revocations wait for
-// them.
+// flush returns the batch once it is due. Urgent changes are sent and confirmed at once, because revocations or
+// requests wait for them.
 func (r *replication) flush(now time.Time, own *session.Table, urgent bool) (out []session.Out) {
+	urgent = urgent || (!r.prompt.IsZero() && !now.Before(r.prompt))
 	if urgent {
 		r.due = now
 	} else if own.HasDirty() {
@@ -34,9 +38,10 @@ func (r *replication) flush(now time.Time, own *session.Table, urgent bool) (out
 	if r.due.IsZero() || now.Before(r.due) {
 		return nil
 	}
+	r.prompt = time.Time{}
 	out, r.due = r.sender.Tell(now, own)
 	for i := range out {
-		if urgent {
+		if urgent || len(r.waits) > 0 {
 			out[i].Letter.Flags |= session.FlagPrompt
 		}
 		if to := out[i].To; len(r.taken[to]) <= 20 { // a few ride along

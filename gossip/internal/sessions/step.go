@@ -15,6 +15,10 @@ const staleView = 2 * time.Second
 // stepEvery is how often a node with sessions checks whether it was paused, and one with copies checks their owners.
 const stepEvery = time.Second
 
+// reviewGap is the least time between two reviews, which visit every member. The steps in between only exchange
+// messages, because each open causes several of them on its owner and one on each replica.
+const reviewGap = 10 * time.Millisecond
+
 // Changed is to be called when members have come or gone.
 func (k *Manager) Changed() { k.worker.Nudge() }
 
@@ -22,48 +26,24 @@ func (k *Manager) Changed() { k.worker.Nudge() }
 func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	letters := k.inbox.Take()
 	k.mu.Lock()
-	k.updateView()
+	reviews := k.reviewDue(now)
+	if reviews {
+		k.updateView()
+	}
 	k.noticeStall(now)
 	for _, l := range letters {
 		k.read(now, l.From, l.Text)
 	}
-	for _, o := range k.copies.Disputes(now) {
-		if o.To == k.self {
-			k.settle(&o.Letter)
-			continue
-		}
-		k.out = append(k.out, o)
+	next, tookOver := k.reviewed.Add(reviewGap), false
+	var down []string
+	if reviews {
+		next, down, tookOver = k.review(now)
 	}
-	next := k.expire(now)
-	down := k.watchOwners(now)
-	k.out = append(k.out, k.copies.Recall(now, k.view.placement)...)
-	k.out = append(k.out, k.copies.Compare(now, k.view.holders)...)
-	next = sooner(next, k.askAboutHosts(now))
-	if !k.view.CutOff {
-		ask, again := k.copies.CatchUp(now, k.view.Up, slices.Sorted(maps.Keys(k.view.Down)))
-		k.out = append(k.out, ask...)
-		next = sooner(next, again)
-	}
-	k.checkMajority(now)
-	backlog := k.own.Backlog()
-	if k.mayRelease(now) {
-		lost, hand, again := k.copies.Lose(now, k.view.placement)
-		k.events.publish(time.Now(), lost)
-		k.out = append(k.out, hand...)
-		next = sooner(next, again)
-	}
-	tookOver := k.own.Backlog() > backlog
-	deposits, again := k.copies.Deposits(now, k.view.holders, k.replication.sender)
-	k.out, next = append(k.out, deposits...), sooner(next, again)
-	revocations, again := k.copies.Revocations(now, k.view.placement, k.replication.sender)
-	k.out = append(k.out, revocations...)
-	next = sooner(sooner(next, again), k.own.DropAged(now))
-	next = sooner(next, k.reportDrops(now))
-	next = sooner(next, k.hastenReopens(now))
 	k.out = append(k.out, k.replication.flush(now, k.own, tookOver)...)
-	next = sooner(next, k.replication.due)
+	k.replication.resolveWaits()
+	next = sooner(sooner(next, k.replication.due), k.replication.prompt)
 	k.awake = time.Time{}
-	if k.own.Len() > 0 || len(k.copies.Owners()) > 0 {
+	if k.own.Len() > 0 || k.copies.HasOwners() {
 		k.awake = time.Now().Add(stepEvery)
 		next = sooner(next, k.awake)
 	}
@@ -93,6 +73,48 @@ func (k *Manager) step(ctx context.Context, now time.Time) time.Time {
 	}
 	return next
 }
+
+// review applies the rules that depend on time and on the members. It returns when the next one is due, the owners
+// whose hosts should be tested, and whether this node has queued releases of a lost owner.
+func (k *Manager) review(now time.Time) (next time.Time, down []string, tookOver bool) {
+	k.reviewed = now
+	for _, o := range k.copies.Disputes(now) {
+		if o.To == k.self {
+			k.settle(&o.Letter)
+			continue
+		}
+		k.out = append(k.out, o)
+	}
+	next = k.expire(now)
+	down = k.watchOwners(now)
+	k.out = append(k.out, k.copies.Recall(now, k.view.placement)...)
+	k.out = append(k.out, k.copies.Compare(now, k.view.holders)...)
+	next = sooner(next, k.askAboutHosts(now))
+	if !k.view.CutOff {
+		ask, again := k.copies.CatchUp(now, k.view.Up, slices.Sorted(maps.Keys(k.view.Down)))
+		k.out = append(k.out, ask...)
+		next = sooner(next, again)
+	}
+	k.checkMajority(now)
+	backlog := k.own.Backlog()
+	if k.mayRelease(now) {
+		lost, hand, again := k.copies.Lose(now, k.view.placement)
+		k.events.publish(time.Now(), lost)
+		k.out = append(k.out, hand...)
+		next = sooner(next, again)
+	}
+	tookOver = k.own.Backlog() > backlog
+	deposits, again := k.copies.Deposits(now, k.view.holders, k.replication.sender)
+	k.out, next = append(k.out, deposits...), sooner(next, again)
+	revocations, again := k.copies.Revocations(now, k.view.placement, k.replication.sender)
+	k.out = append(k.out, revocations...)
+	next = sooner(sooner(next, again), k.own.DropAged(now))
+	next = sooner(next, k.reportDrops(now))
+	return next, down, tookOver
+}
+
+// reviewDue reports whether reviewGap has passed since the last review.
+func (k *Manager) reviewDue(now time.Time) bool { return now.Sub(k.reviewed) >= reviewGap }
 
 // noticeStall makes up for the time in which this process did not run.
 func (k *Manager) noticeStall(now time.Time) {

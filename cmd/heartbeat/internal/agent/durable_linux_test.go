@@ -162,6 +162,19 @@ func TestAKeyIsInstalledOnlyIfItIsSaved(t *testing.T) {
 	wantKeys(2)
 }
 
+func TestSessionChangeThatNothingStoresIsAnError(t *testing.T) {
+	t.Parallel()
+	c, ctx := spawnIn(t, t.TempDir()), t.Context()
+	u := httpapi.SessionRequest{ID: "u", TTLMS: 600_000}
+	noError(t, failure(c.api.OpenSession(ctx, u)))
+	c.setDiskFull(t, true)
+	wantNotSaved(t, "open", failure(c.api.OpenSession(ctx, u)))
+	wantNotSaved(t, "batch of opens", failure(c.api.OpenSessions(ctx, []httpapi.SessionRequest{u})))
+	wantNotSaved(t, "close", c.api.CloseSession(ctx, "u"))
+	wantNotSaved(t, "repeated close", c.api.CloseSession(ctx, "u"))
+	wantNotSaved(t, "batch of closes", failure(c.api.CloseSessions(ctx, []string{"u"})))
+}
+
 func TestAFailedSaveAtShutdownIsReported(t *testing.T) {
 	for _, byAPI := range []bool{false, true} {
 		c := spawnIn(t, t.TempDir())

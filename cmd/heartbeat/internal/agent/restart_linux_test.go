@@ -53,7 +53,7 @@ func TestLeaveIsSavedBeforeItIsAnnounced(t *testing.T) {
 func TestStopFailsIfSessionsReachNoReplica(t *testing.T) {
 	t.Parallel()
 	peer := spawnIn(t, t.TempDir())
-	owner := begin(t, "owner", "cluster.seeds="+peer.gossip, "leave.timeout=400ms", "probe.interval=5s")
+	owner := begin(t, "owner", "data_dir="+t.TempDir(), "cluster.seeds="+peer.gossip, "leave.timeout=400ms", "probe.interval=5s")
 	owner.log.wait(t, "joined the cluster")
 	peer.signal(t, syscall.SIGSTOP)
 	_, err := syscall.Wait4(peer.cmd.Process.Pid, nil, syscall.WUNTRACED, nil)

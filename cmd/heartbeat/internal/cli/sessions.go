@@ -31,6 +31,8 @@ func (a *app) sessionsCmd() *cli.Command {
 			},
 			{
 				Name: "open", Usage: "open or update sessions on this node", ArgsUsage: "ID...",
+				Description: "Like close, it returns once the agent's disk and one other member have the change. After 1.5 s\n" +
+					"either suffices. With neither, it fails.",
 				Flags: []cli.Flag{
 					&cli.DurationFlag{Name: "ttl", Value: 30 * time.Second, Usage: "expire after this `DURATION` without a keepalive"},
 					&cli.DurationFlag{Name: "idle", Usage: "become idle after this `DURATION` without activity"},

@@ -221,6 +221,9 @@ func sorted(pages map[int]Copy) []Copy {
 // Owners are those of whom there are copies, sorted.
 func (c *Copies) Owners() []string { return slices.Sorted(maps.Keys(c.owners)) }
 
+// HasOwners reports whether Owners would return any.
+func (c *Copies) HasOwners() bool { return len(c.owners) > 0 }
+
 // Sessions counts the copies.
 func (c *Copies) Sessions() (n int) {
 	for _, o := range c.owners {

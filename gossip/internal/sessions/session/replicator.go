@@ -23,7 +23,6 @@ type toldKeeper struct {
 	waits map[int]time.Time // pages that it has not confirmed, and when to send them again
 	has   map[int]uint64    // versions that it has confirmed
 	whole bool              // the next message starts a full resynchronization
-	tries int               // since it has answered: older versions never do
 
 	heard  bool      // it has answered lately
 	deltas bool      // with FlagQueue
@@ -125,7 +124,14 @@ func (t *Replicator) Tell(now time.Time, table *Table) (out []Out, next time.Tim
 	if check {
 		t.checked = now
 	}
-	for _, name := range slices.Sorted(maps.Keys(t.told)) {
+	var names []string
+	for name, k := range t.told {
+		if check || len(k.waits) > 0 || k.resume.After(now) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
 		k := t.told[name]
 		out = append(out, t.tell(now, table, name, k)...)
 		if check && len(k.waits) == 0 {
@@ -174,8 +180,8 @@ func (t *Replicator) tell(now time.Time, table *Table, name string, k *toldKeepe
 	} else if now.Sub(k.silent) > forgetFormat {
 		k.heard, k.deltas = false, false
 	}
-	pause := min(tellAgain<<min(k.tries, 8), mostPause)
-	k.tries++
+	// The pause grows with the silence and not with the messages, of which a busy owner sends hundreds per second.
+	pause := min(tellAgain+now.Sub(k.silent), mostPause)
 	budget := roundLetters * bulkRoom
 	if !k.heard || k.whole { // no message may overtake the one that starts a resynchronization
 		budget = bulkFrom - letterRoom
@@ -293,13 +299,13 @@ func (t *Replicator) Hear(from string, l *Letter) (more bool) {
 	if k == nil {
 		return false
 	}
-	if k.tries > 1 { // it is there after all: what it lacks need not wait as for one that never answers
+	if !k.silent.IsZero() && t.at.After(k.silent) { // it is there after all: what it lacks need not wait as for one that never answers
 		for page, at := range k.waits {
 			k.waits[page] = earlier(at, t.at.Add(tellAgain))
 		}
 		k.resume = earlier(t.at.Add(tellAgain), k.resume)
 	}
-	k.tries, k.silent, k.heard, k.deltas = 0, time.Time{}, true, l.Flags&FlagQueue != 0
+	k.silent, k.heard, k.deltas = time.Time{}, true, l.Flags&FlagQueue != 0
 	for _, taken := range l.Taken {
 		current := t.versions[taken.Page]
 		if current == 0 || taken.Version > current || !slices.Contains(t.keepers.Of(taken.Page, t.self), from) {
@@ -362,8 +368,11 @@ func (t *Replicator) Stranded(table *Table) (count int) {
 	return count
 }
 
-// confirmed returns the latest version of a shard that any replica has.
-func (t *Replicator) confirmed(page int) (version uint64) {
+// HasReplica reports whether any member is chosen to replicate a shard.
+func (t *Replicator) HasReplica(page int) bool { return len(t.keepers.Of(page, t.self)) > 0 }
+
+// Confirmed returns the latest version of a shard that any replica has.
+func (t *Replicator) Confirmed(page int) (version uint64) {
 	for _, name := range t.keepers.Of(page, t.self) {
 		if k := t.told[name]; k != nil {
 			version = max(version, k.has[page])

@@ -38,7 +38,7 @@ func (c *Copies) hasUnsafeRelease(page int, replicas *Replicator) bool {
 	if sh == nil || len(sh.ended) == 0 {
 		return false
 	}
-	safe := replicas.confirmed(page)
+	safe := replicas.Confirmed(page)
 	if c.unsaved != nil {
 		safe = min(safe, c.own.durable)
 	}

@@ -51,6 +51,18 @@ func (t *Table) change(page int) *shard {
 	return sh
 }
 
+// Versions returns the current version of each session's shard, if that has ever changed.
+func (t *Table) Versions(ids []string) []Taken {
+	versions := make([]Taken, 0, len(ids))
+	for _, id := range ids {
+		page := PageOf(id)
+		if sh := t.shards[page]; sh != nil {
+			versions = append(versions, Taken{Page: page, Version: sh.version})
+		}
+	}
+	return versions
+}
+
 // removed records a removal, unless the whole shard is by now shorter than the list of removals.
 func (sh *shard) removed(key Key) {
 	if len(sh.gone) < len(sh.open)+len(sh.ended) {

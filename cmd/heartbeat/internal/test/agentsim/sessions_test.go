@@ -77,15 +77,15 @@ func (s *sessions) serve(h *host) {
 		case s.quiet:
 		case s.Hosts >= largeCluster && len(ids) >= 10 && n%4 != 1: // saves CPU time
 		case action < 4 || len(ids) < 10:
-			s.open(p, fmt.Sprint(h, "-", n), []float64{15, 60}[pick%2])
+			go s.open(p, fmt.Sprint(h, "-", n), []float64{15, 60}[pick%2])
 		case action < 6:
-			s.close(p, s.byID[ids[pick%len(ids)]])
+			go s.close(p, s.byID[ids[pick%len(ids)]])
 		case action == 6:
 			c := s.byID[ids[pick%len(ids)]]
 			c.left, c.vanished = true, s.now()
 		case action == 7 && s.has("moves"):
 			if c := s.all[pick%len(s.all)]; c.row && c.owner.host != h {
-				s.open(p, c.id, c.ttl)
+				go s.open(p, c.id, c.ttl)
 			}
 		}
 	}
@@ -95,30 +95,52 @@ func (s *sessions) keepAlive(p *process, ids []string) {
 	var unknown []string
 	p.do(func() { unknown, _ = p.node.KeepAliveSessions(ids, nil) })
 	for _, id := range unknown {
-		s.open(p, id, s.byID[id].ttl)
+		go s.open(p, id, s.byID[id].ttl)
 	}
 }
 
+// open never returns if the agent is killed meanwhile.
 func (s *sessions) open(p *process, id string, ttl float64) {
 	var opened gossip.Session
-	p.do(func() { opened = must(p.node.OpenSession(gossip.Session{ID: id, TTL: seconds(ttl)})) })
+	var err error
+	sent := s.now()
+	p.do(func() { opened, err = p.node.OpenSession(gossip.Session{ID: id, TTL: seconds(ttl)}) })
+	if c := s.byID[id]; err != nil || (c != nil && (c.epoch > opened.Epoch || c.closed >= sent)) {
+		return
+	}
+	c := s.record(p, id, ttl, opened.Epoch)
+	c.saved = sent-p.host.lastBadDisk > diskRecovery && s.now()-sent < bothTime
+}
+
+// bothTime is how long a request waits for the disk if a replica has its change.
+const bothTime = 1.5
+
+// record stores the row of a session that was opened.
+func (s *sessions) record(p *process, id string, ttl float64, epoch uint64) *client {
 	if s.byID[id] == nil {
 		s.byID[id] = &client{}
 		s.all = append(s.all, s.byID[id])
 	}
 	h := p.host
-	*s.byID[id] = client{id: id, ttl: ttl, owner: p, epoch: opened.Epoch, boot: h.boots, disk: h.wipes, opened: s.now(), row: true}
-	s.logf("== %s opens %s, epoch %d", h, id, opened.Epoch)
+	*s.byID[id] = client{id: id, ttl: ttl, owner: p, epoch: epoch, boot: h.boots, disk: h.wipes, opened: s.now(), row: true}
+	s.logf("== %s opens %s, epoch %d", h, id, epoch)
+	return s.byID[id]
 }
 
 // briefCut ends before a stopping agent repeats its messages.
 const briefCut = .8
 
 // openLast opens a session just before a clean stop. The agent must replicate it, also if the first attempt is lost,
-// because the disk may never return.
+// because the disk may never return. The stop does not wait for the response.
 func (s *sessions) openLast(p *process) {
 	id, at := fmt.Sprintf("%s-last-%.2f", p.host, s.now()), s.now()
-	s.open(p, id, 15)
+	go p.do(func() { _, _ = p.node.OpenSession(gossip.Session{ID: id, TTL: 15 * time.Second}) })
+	sleep(1e-6)
+	own, open := p.node.Sessions().Get(id)
+	if !open {
+		return
+	}
+	s.record(p, id, 15, own.Epoch)
 	if s.lastUnlisted > at-healTime || p.host.lastImpaired > at-healTime {
 		return
 	}
@@ -138,11 +160,15 @@ func (s *sessions) openLast(p *process) {
 
 func (s *sessions) close(p *process, c *client) {
 	var err error
+	sent := s.now()
+	c.left, c.row, c.closed = true, false, sent
 	p.do(func() { err = p.node.CloseSession(c.id) })
 	s.logf("== %s closes %s: %v", p.host, c.id, err)
-	c.left, c.row, c.closed = true, false, s.now()
-	time.AfterFunc(time.Second, func() { // a change is not durable in its first second
-		c.closeSaved = err == nil && max(p.host.lastDown, p.host.lastBadDisk+diskRecovery) < c.closed
+	if err != nil || c.closed != sent {
+		return
+	}
+	c.closeSaved = sent-p.host.lastBadDisk > diskRecovery && s.now()-sent < bothTime
+	time.AfterFunc(time.Second, func() { // the response does not wait for the second replica
 		c.closeReplicated = c.closeSaved && s.replicatingSince(c.closed)
 		c.staleCopies = !s.replicatingSince(c.closed - 2*healTime)
 	})
@@ -180,6 +206,9 @@ func (s *sessions) attach(ctx context.Context, p *process) {
 
 func (s *sessions) release(by *host, r gossip.SessionRelease) {
 	c, at := s.byID[r.Session.ID], r.At.Sub(s.began).Seconds()
+	if c == nil { // its open was never acknowledged
+		return
+	}
 	s.logf("== %s releases %s, epoch %d, %s at %.1f", by, c.id, r.Session.Epoch, r.Kind, at)
 	if r.Session.Epoch < c.epoch {
 		return
