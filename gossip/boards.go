@@ -106,8 +106,8 @@ func (n *Node) write(key string, change func() error) error {
 // Boards returns this node's snapshot of all members' gossiped state. It returns the same pointer until that changes.
 func (n *Node) Boards() *Boards { return (*Boards)(n.boards.Snapshot()) }
 
-// SaveBoard returns this node's own gossiped state, and that of failed and left members whose instances still serve or
-// were withdrawn, for RecallBoard after a restart. It returns nil if the previously saved state is still valid.
+// SaveBoard returns this node's own gossiped state, and that of failed and left members, for RecallBoard after a
+// restart. It returns nil if the previously saved state is still valid.
 func (n *Node) SaveBoard() []byte { return n.boards.Save(n.services().References()) }
 
 // RecallBoard restores the state that SaveBoard returned in an earlier run of this node. Call it after Resume and

@@ -39,3 +39,33 @@ func TestDrainOutlivesItsWitnesses(t *testing.T) {
 		}
 	})
 }
+
+// n4 misses that n3 deregisters its only instance, so no listed instance shows that n3's state is worth saving.
+func TestDeregistrationOutlivesItsWitnesses(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 4, time.Minute)
+		if err := r.all[2].PostService(gossip.Service{Name: "web", Port: 80, State: gossip.ServicePassing}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * time.Second)
+		r.cut(3)
+		if err := r.all[2].ClearService("web"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * time.Second)
+		r.stop(2)
+		for range 2 {
+			time.Sleep(150 * time.Second)
+			r.stop(0, 1)
+			r.run(0, 1)
+		}
+		time.Sleep(5 * time.Second)
+		net.Heal()
+		time.Sleep(time.Minute)
+		for _, i := range []int{0, 1, 3} {
+			if web := r.all[i].Services().Of("web"); len(web) != 0 {
+				t.Errorf("n%d lists %+v", i+1, web)
+			}
+		}
+	})
+}

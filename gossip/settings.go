@@ -365,12 +365,12 @@ var table = []setting.Of[Config]{
 			replicas apply it, so set it on every node.`},
 	{Key: "sessions.max_pending", Kind: "int", Bounds: "0 to 1048576", Default: "250000",
 		Field: func(c *Config) any { return &c.MaxPendingReleases },
-		Text: `Maximum number of releases on this node that wait for a releaser. Beyond it the oldest are dropped,
-			counted and logged. Leave room for the sessions of a failed node. 0 disables the queue, so that releases
-			are only events.`},
+		Text: `Number of pending releases at which this node refuses new sessions. Leave room for the sessions of a
+			failed node. 0 disables the queue, so that releases are only events.`},
 	{Key: "sessions.retention", Kind: "duration", Bounds: "0s to 365d", Default: "72h",
 		Field: func(c *Config) any { return &c.ReleaseRetention },
-		Text:  `How long a release waits for a releaser before it is dropped, counted and logged; 0 means no limit.`},
+		Text: `How long a release waits in a cluster without a releaser; 0 means no limit. It is then dropped, counted
+			and logged. No release is dropped for its age if a releaser has run within 7 days.`},
 	{Key: "events.buffer", Kind: "int", Bounds: "16 to 1048576", Default: "4096",
 		Field: func(c *Config) any { return &c.EventBuffer },
 		Text: `Number of recent events kept for watchers. A larger buffer lets a slow or disconnected watcher catch

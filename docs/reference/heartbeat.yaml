@@ -351,14 +351,15 @@ sessions:
   # Allowed: 0s to 1h.
   #grace: 10s
 
-  # Maximum number of releases on this node that wait for a releaser. Beyond it
-  # the oldest are dropped, counted and logged. Leave room for the sessions of a
-  # failed node. 0 disables the queue, so that releases are only events.
+  # Number of pending releases at which this node refuses new sessions. Leave
+  # room for the sessions of a failed node. 0 disables the queue, so that
+  # releases are only events.
   # Allowed: 0 to 1048576.
   #max_pending: 250000
 
-  # How long a release waits for a releaser before it is dropped, counted and
-  # logged; 0 means no limit.
+  # How long a release waits in a cluster without a releaser; 0 means no limit.
+  # It is then dropped, counted and logged. No release is dropped for its age if
+  # a releaser has run within 7 days.
   # Allowed: 0s to 365d.
   #retention: 72h
 

@@ -85,7 +85,7 @@ func leadProblem(err error) error {
 		return newProblem(http.StatusConflict, ProblemLeadRunEarly, err.Error(), "try again at that time, and check this host's clock")
 	case errors.Is(err, election.ErrRunTooOld):
 		return newProblem(http.StatusGone, ProblemLeadRunOld, err.Error(),
-			"check this host's clock; to run the job anyway, give an ID that is not a time")
+			"check this host's clock; to run the job anyway, give it a new ID with other letters, such as manual-1")
 	case errors.Is(err, context.DeadlineExceeded):
 		return newProblem(http.StatusGatewayTimeout, ProblemTimeout, err.Error(), "heartbeat leads shows which voters answer")
 	}

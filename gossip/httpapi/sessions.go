@@ -125,6 +125,10 @@ func notOpened(err error) error {
 	if errors.Is(err, session.ErrFull) {
 		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, err.Error(), "use another node, or raise sessions.max")
 	}
+	if errors.Is(err, session.ErrQueueFull) {
+		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, err.Error(),
+			"run a releaser on this node (`heartbeat sessions watch --release`), or set sessions.max_pending to 0 if you need no releases")
+	}
 	if errors.Is(err, gossip.ErrLeft) {
 		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, err.Error(),
 			"use another node, or try again after this agent has restarted")

@@ -10,9 +10,9 @@ import (
 	"heartbeat/membership"
 )
 
-// A node saves its own board, and those of departed members whose instances still serve or were withdrawn. Only the
-// other agents know of that. If all of them restarted, an instance would vanish, or a node that missed its drain would
-// bring it back.
+// A node saves its own board, and those of departed members, which only the other agents know. If all of those
+// restarted, an instance would vanish, or a node that missed its drain or deregistration would bring it back. A board
+// does not show what was deregistered, so the boards without instances are saved too.
 
 // maxDepartedBytes bounds those boards, because the file is written whole at each change.
 const maxDepartedBytes = 256 << 10
@@ -75,8 +75,8 @@ func (k *Replicator) adoptRecalled(view *membership.View, now time.Time) (change
 	return changed
 }
 
-// Save returns the state for Recall, or nil if what was saved before still holds. It includes the boards of departed
-// members that have an entry in references.
+// Save returns the state for Recall, or nil if what was saved before still holds. The boards of departed members
+// that have an entry in references take precedence over the others.
 func (k *Replicator) Save(references map[string][]uint64) []byte {
 	view := k.node.View()
 	k.mu.Lock()
@@ -110,14 +110,20 @@ func (k *Replicator) departedLocked(view *membership.View, tested map[string][]u
 		all = append(all, k.recalled.departed[name])
 	}
 	room := maxDepartedBytes
-	for _, name := range servingFirst(references) {
+	owners := servingFirst(references)
+	for m := range view.All() {
+		if _, listed := references[m.Name]; !listed && gone(m) && k.store.Board(m.Name).Run != 0 {
+			owners = append(owners, m.Name)
+		}
+	}
+	for _, name := range owners {
 		m, _ := view.Member(name)
-		gone := m.State == membership.Failed || m.State == membership.Left
-		if _, waits := k.recalled.departed[name]; waits || !gone || m.Local {
+		if _, waits := k.recalled.departed[name]; waits || !gone(m) || m.Local {
 			continue
 		}
 		d := k.store.Board(name).Departed(name)
 		d.References = references[name]
+		room -= len(name)
 		for _, s := range d.Slots {
 			room -= len(s.Body)
 		}
@@ -127,6 +133,10 @@ func (k *Replicator) departedLocked(view *membership.View, tested map[string][]u
 		all = append(all, d)
 	}
 	return all
+}
+
+func gone(m membership.Member) bool {
+	return m.State == membership.Failed || m.State == membership.Left
 }
 
 // servingFirst orders the owners so that many drained and retired hosts leave room for the instances that still serve.

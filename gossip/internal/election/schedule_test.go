@@ -73,6 +73,23 @@ func TestForgottenRunsAreNotRepeated(t *testing.T) {
 	})
 }
 
+func TestDisplacedNamedRunsAreNotRepeated(t *testing.T) {
+	withVoters(t, func(t *testing.T, c *cluster) {
+		r := newRunner(c)
+		r.run("monday", true, nil)
+		for n := range 40 {
+			r.run(fmt.Sprint("build-", 2*n), true, nil)
+		}
+		for _, voter := range []string{"n1", "n2", "n3"} {
+			c.kill(voter)
+			c.start(voter)
+		}
+		r.run("monday", false, nil)
+		r.run("build-2", false, nil)
+		r.run("build-3", true, nil)
+	})
+}
+
 func TestRunsAreDueByTheMajorityOfClocks(t *testing.T) {
 	const month = 30 * 24 * time.Hour
 	for _, skew := range []time.Duration{0, -month, month} {

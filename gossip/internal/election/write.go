@@ -112,6 +112,11 @@ func writeError(token uint64, write lead.Write, a lead.Answer) error {
 	case lead.UnknownLead:
 		return fmt.Errorf("there is no lead %s; heartbeat leads lists them", a.Lead)
 	case lead.NoRoom:
+		if id := a.Result.Run.ID; id != "" && a.Result.Run.Term == 0 {
+			return fmt.Errorf("cannot start run %s of %s: the voters already remember %d run IDs that differ in more than "+
+				"their digits; use a number or a time as the ID, or delete a job's runs with heartbeat lead forget",
+				id, a.Lead, lead.MaxRunRanges)
+		}
 		return fmt.Errorf("cannot store the record of %s: the voters keep at most %d records of %d KiB in total; "+
 			"delete unused ones with heartbeat lead forget", a.Lead, lead.MaxRecords, lead.MaxRecordBytes>>10)
 	}

@@ -43,7 +43,7 @@ func isReference(message []byte) bool {
 func referenceTo(i *service.Instance) uint64 { return board.HashName(i.Member.Name + "\x00" + i.Key()) }
 
 // References returns this node's references, by member. An absent member that has withdrawn an instance, as by a drain,
-// has an entry even without any. Its state must be saved too, or an older one could take its place after a restart.
+// has an entry even without any. Its state is then saved before that of members without instances.
 func (k *Catalog) References() map[string][]uint64 {
 	list := k.Now().List
 	all := referencesIn(list)

@@ -223,7 +223,7 @@ func TestFailingReleaseBacksOffAndBlocksNoOther(t *testing.T) {
 	})
 }
 
-func TestQueueLimits(t *testing.T) {
+func TestFullQueueRefusesSessionsAndDropsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterWith(3, Config{Limits: session.Limits{Sessions: 100, Pending: 10, Retention: 3 * time.Minute}}, "")
 		defer c.end()
@@ -252,10 +252,47 @@ func TestQueueLimits(t *testing.T) {
 		check(3, session.QueueStats{Aged: 4}, "release_backlog")
 
 		openMany(t, n, 10, time.Second)
-		time.Sleep(2 * time.Second)
-		check(10, session.QueueStats{Aged: 4, Overflowed: 3}, "releases_dropped")
-		if text := log.String(); !strings.Contains(text, `"overflow":0,"age":4`) || !strings.Contains(text, `"overflow":3,"age":0`) {
+		time.Sleep(10 * time.Minute) // beyond the retention
+		check(13, session.QueueStats{Aged: 4}, "release_queue_full", "release_backlog")
+		if _, err := n.Open(session.Session{ID: "new", TTL: time.Hour}); !errors.Is(err, session.ErrQueueFull) {
+			t.Errorf("a new session beside a full queue: %v", err)
+		}
+		open(t, n, "tick", time.Hour)
+		n.Discard(nil, true)
+		open(t, n, "new", time.Hour)
+		if text := log.String(); !strings.Contains(text, `"overflow":0,"age":4`) {
 			t.Errorf("the log is %s", text)
+		}
+	})
+}
+
+func TestReleasesOfALostHostExceedTheQueueLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterWith(3, Config{Limits: session.Limits{Sessions: 100, Pending: 10}}, "")
+		defer c.end()
+		openMany(t, c.nodes["n1"], 100, time.Hour)
+		time.Sleep(time.Second)
+		c.kill("n1", true)
+		time.Sleep(time.Minute)
+		if pending := len(c.epochs()); pending != 100 {
+			t.Errorf("%d of 100 releases are pending", pending)
+		}
+	})
+}
+
+func TestSessionThatKeepsExpiringIsRefusedBeforeAReleaseIsDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(1)
+		defer c.end()
+		n, opened := c.nodes["n1"], 0
+		for range 300 {
+			if _, err := n.Open(session.Session{ID: "a", Note: strings.Repeat("x", 256), TTL: time.Second}); err == nil {
+				opened++
+			}
+			time.Sleep(2 * time.Second)
+		}
+		if pending := n.Stats().Pending; pending != opened || opened < 80 {
+			t.Errorf("%d sessions were opened, and %d releases are pending", opened, pending)
 		}
 	})
 }

@@ -108,7 +108,10 @@ func (k *Manager) review(now time.Time) (next time.Time, down []string, tookOver
 	k.out, next = append(k.out, deposits...), sooner(next, again)
 	revocations, again := k.copies.Revocations(now, k.view.placement, k.replication.sender)
 	k.out = append(k.out, revocations...)
-	next = sooner(sooner(next, again), k.own.DropAged(now))
+	next = sooner(next, again)
+	if !k.releasers.expected(now) { // a release waits for a releaser however long that is broken
+		next = sooner(next, k.own.DropAged(now))
+	}
 	next = sooner(next, k.reportDrops(now))
 	return next, down, tookOver
 }

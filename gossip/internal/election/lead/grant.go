@@ -1,6 +1,7 @@
 package lead
 
 import (
+	"cmp"
 	"maps"
 	"time"
 
@@ -164,7 +165,7 @@ func (v *Voter) Ask(now time.Duration, wall time.Time, claims []Claim) (answers 
 // prepareWrite completes a write for the log, or answers it with a Result if it needs no entry.
 func (v *Voter) prepareWrite(now time.Duration, earlier int64, c *Claim) Answer {
 	a, op := v.answer(now, c.Lead), c.Write.Op
-	switch refusal := v.table.untimely(*c, earlier); {
+	switch refusal := cmp.Or(v.table.untimely(*c, earlier), v.table.repeated(*c)); {
 	case op != Forget && len(v.old()) > 0:
 		a.Old, a.Result = v.old(), &Result{Number: c.Number, Outcome: Unsupported}
 	case refusal != nil:

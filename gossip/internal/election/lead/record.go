@@ -34,6 +34,9 @@ type Record struct {
 	// Voters of d3755a3 drop these fields and Run.Caller, so Table.Write must not decide anything by them.
 	Times    []int64 // the latest scheduled times of the runs before the last, sorted; see schedule.go
 	Position string  // the leader's description of the data that every eligible node has
+
+	// Voters up to 0.12.0 drop this field, and the same applies.
+	Named []RunRange // all runs before the last whose IDs are not times, oldest first; see named.go
 }
 
 // RunState is how far a run got.
@@ -144,7 +147,7 @@ const (
 	StaleToken                     // the token is not the current one
 	HasLeader                      // refused while somebody leads
 	UnknownLead                    // there is nothing to forget
-	NoRoom                         // a limit of records is reached
+	NoRoom                         // a limit of records is reached; with Result.Run, that of run IDs
 	Unsupported                    // Answer.Old have not confirmed that they support records
 	TooEarly                       // StartRun: the run's scheduled time has not come
 )
@@ -216,6 +219,9 @@ func (t *Table) Write(c Claim) Result {
 		result.Outcome = NoRoom
 		t.put(c.Lead, old, true)
 	}
+	if len(record.Named) > len(old.Named) {
+		t.mergeRanges()
+	}
 	return result
 }
 
@@ -241,7 +247,7 @@ func (t *Table) put(lead string, record Record, force bool) bool {
 func (t *Table) recordBytes() int {
 	size := len(pack.Encode(t.Records))
 	for _, r := range t.Records {
-		size -= len(pack.Encode([]any{r.Times, r.Position, r.Run.Caller})) - 1 // the array's header is one byte
+		size -= len(pack.Encode([]any{r.Times, r.Position, r.Named, r.Run.Caller})) - 1 // the array's header is one byte
 	}
 	return size
 }
@@ -288,6 +294,7 @@ func (t *Table) startRun(c Claim, record Record) (Record, Result) {
 		}
 		kept := record.Past[max(0, len(record.Past)-MaxPastRuns+1):]
 		record.Past = append(slices.Clone(kept), PastRun{Hash: hashName(last.ID), State: last.State})
+		record.Named = withRun(record.Named, last)
 		record.Times = record.times(c.Wall)
 		record.Times = record.Times[max(0, len(record.Times)-MaxPastRuns):]
 	}

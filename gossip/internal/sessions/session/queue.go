@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/heap"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -55,7 +56,8 @@ const (
 	// retryFirst is the backoff after the first failure. It doubles up to retryMost.
 	retryFirst = time.Second
 	retryMost  = 15 * time.Second
-	// maxEndedBytes keeps a shard within one message. Only one ID that ends hundreds of times can reach it.
+	// maxEndedBytes keeps a shard within one message. Only an ID that ends hundreds of times comes near it, and
+	// roomToEnd refuses that ID long before.
 	maxEndedBytes = 72 << 10
 	maxOwnerName  = 512
 	maxError      = 256
@@ -116,7 +118,8 @@ func (t *Table) pendingOf(id string) (all []*queued) {
 	return all
 }
 
-// Enqueue adds a release unless it is pending already. At a limit, the oldest one is dropped.
+// Enqueue adds a release unless it is pending already. It does so even above Limits.Pending, which Room enforces by
+// refusing new sessions.
 func (t *Table) Enqueue(now time.Time, r Release) {
 	if t.limits.Pending == 0 || t.pending(r.Key()) != nil {
 		return
@@ -133,9 +136,23 @@ func (t *Table) Enqueue(now time.Time, r Release) {
 	for ; sh.endedBytes > maxEndedBytes; t.queue.stats.Overflowed++ {
 		t.dequeue(t.pendingOf(r.Session.ID)[0])
 	}
-	for ; len(t.queue.oldest) > t.limits.Pending; t.queue.stats.Overflowed++ {
-		t.dequeue(t.queue.oldest[0])
+}
+
+// QueueFull reports whether new sessions are refused until releases are acknowledged.
+func (t *Table) QueueFull() bool { return t.limits.Pending > 0 && t.Backlog() >= t.limits.Pending }
+
+// roomToEnd returns ErrQueueFull unless the queue can take the release of a new session.
+func (t *Table) roomToEnd(id string) error {
+	if t.QueueFull() {
+		return fmt.Errorf("%w: this node has %d, and sessions.max_pending is %d", ErrQueueFull, t.Backlog(), t.limits.Pending)
 	}
+	// The other half of the shard is for open sessions, and for the releases of lost owners.
+	if sh := t.shards[PageOf(id)]; sh != nil && sh.endedBytes > maxEndedBytes/2 {
+		if pending := len(t.pendingOf(id)); pending > 0 {
+			return fmt.Errorf("%w: session %.80q has %d", ErrQueueFull, id, pending)
+		}
+	}
+	return nil
 }
 
 func (t *Table) dequeue(q *queued) {
