@@ -64,6 +64,45 @@ func TestAdvertisedNameWithoutAnAddress(t *testing.T) {
 	}
 }
 
+// halfAnswered is a name server that fails the queries for one family. Like Go's resolver, it hides that in a lookup of
+// both.
+type halfAnswered struct {
+	Resolver
+	fails    string
+	recovers bool // after that first lookup
+}
+
+func (r halfAnswered) LookupNetIP(_ context.Context, network, host string) ([]netip.Addr, error) {
+	if network == r.fails && !r.recovers {
+		return nil, &net.DNSError{Err: "server misbehaving", Name: host, IsTemporary: true}
+	}
+	if network == "ip4" || (network == "ip" && r.fails == "ip6") {
+		return []netip.Addr{netip.MustParseAddr("10.0.0.1")}, nil
+	}
+	return []netip.Addr{netip.MustParseAddr("fd00::1")}, nil
+}
+
+func TestFailedQueryMovesNoNodeToTheOtherFamily(t *testing.T) {
+	for _, c := range []struct {
+		dns              halfAnswered
+		bind, last, want string
+	}{
+		{dns: halfAnswered{fails: "ip4"}, want: "server misbehaving"},
+		{dns: halfAnswered{fails: "ip4"}, last: "10.0.0.1", want: "server misbehaving"},
+		{dns: halfAnswered{fails: "ip4", recovers: true}, want: "10.0.0.1"},
+		{dns: halfAnswered{fails: "ip4"}, bind: "fd00::1", want: "fd00::1"},
+		{dns: halfAnswered{fails: "ip6"}, want: "10.0.0.1"},
+		{dns: halfAnswered{fails: "ip6"}, last: "fd00::1", want: "server misbehaving"},
+	} {
+		cfg := Config{Advertise: "me.test", Bind: c.bind, Resolver: c.dns, Transport: struct{ memberlist.Transport }{}}
+		last, _ := netip.ParseAddr(c.last)
+		_, err := cfg.ResolveAdvertise(t.Context(), last, nil)
+		if got := fmt.Sprint(cfg.Advertise, " ", err); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
 func TestSyntaxOfAnAdvertisedName(t *testing.T) {
 	for want, texts := range map[string][]string{
 		"<nil>":                            {"web", "Web-1.example.com.", "app_web_1", "3f2a9c", "10.0.0.1", "fd00::1"},

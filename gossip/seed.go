@@ -10,7 +10,7 @@ import (
 
 // Resolver resolves the names of seeds. *net.Resolver implements it.
 type Resolver interface {
-	// LookupNetIP returns the addresses of a host; network is "ip".
+	// LookupNetIP returns the addresses of a host; network is "ip", "ip4" or "ip6".
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 	// LookupSRV returns hosts and ports of a service; service and proto are
 	// empty and name is the whole name.
