@@ -65,11 +65,19 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot listen on %s for the API: %w", address, err)
 	}
-	if err := os.Chmod(path, 0o600); err != nil {
+	if err := ensureMode(path, 0o600); err != nil {
 		_ = ln.Close()
 		return nil, fmt.Errorf("cannot protect the API's socket: %w", err)
 	}
 	return ln, nil
+}
+
+// ensureMode makes no needless chmod, which some file systems refuse.
+func ensureMode(path string, mode os.FileMode) error {
+	if info, err := os.Stat(path); err == nil && info.Mode().Perm() == mode {
+		return nil
+	}
+	return os.Chmod(path, mode)
 }
 
 // isAbstract tells whether a unix socket of that name has no file.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -15,6 +16,7 @@ import (
 var (
 	fsync = (*os.File).Sync
 	link  = os.Link
+	chmod = (*os.File).Chmod
 )
 
 // Write replaces a file in one step: after a crash or on a full disk
@@ -53,7 +55,8 @@ func renameExclusive(tmp, path string) error {
 
 // publish writes a temporary file beside path and gives it that name once its content is durable.
 func publish(path string, data []byte, mode fs.FileMode, rename func(tmp, path string) error) (err error) {
-	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
+	name := fmt.Sprintf(".%s.%d", filepath.Base(path), rand.Uint32())
+	tmp, err := os.OpenFile(filepath.Join(filepath.Dir(path), name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		if failed, ok := errors.AsType[*fs.PathError](err); ok {
 			failed.Path = path // the name that the user knows
@@ -66,7 +69,7 @@ func publish(path string, data []byte, mode fs.FileMode, rename func(tmp, path s
 			_ = os.Remove(tmp.Name())
 		}
 	}()
-	if err := tmp.Chmod(mode); err != nil {
+	if err := restoreMode(tmp, mode); err != nil {
 		return err
 	}
 	if _, err := tmp.Write(data); err != nil {
@@ -85,6 +88,16 @@ func publish(path string, data []byte, mode fs.FileMode, rename func(tmp, path s
 		return fmt.Errorf("%s was written but may not survive a power loss: %w", path, err)
 	}
 	return nil
+}
+
+// restoreMode gives a new file the permissions that the umask has removed. Some network file systems refuse every
+// chmod, so it makes none without need.
+func restoreMode(f *os.File, mode fs.FileMode) error {
+	info, err := f.Stat()
+	if err != nil || info.Mode()&mode == mode {
+		return err
+	}
+	return chmod(f, mode)
 }
 
 // SyncDir makes the creations, renames and removals in a directory durable. It does nothing where that is impossible:

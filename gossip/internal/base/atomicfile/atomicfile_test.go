@@ -68,3 +68,22 @@ func TestCreateNeverReplacesAFile(t *testing.T) {
 		}
 	}
 }
+
+func TestChmodOnlyUndoesTheUmask(t *testing.T) {
+	defer syscall.Umask(syscall.Umask(0o022))
+	path := filepath.Join(t.TempDir(), "state")
+	write := func(mode fs.FileMode) {
+		t.Helper()
+		if err := Write(path, []byte("new"), mode); err != nil {
+			t.Fatal(err)
+		}
+		if info, err := os.Stat(path); err != nil || info.Mode() != mode {
+			t.Errorf("got %v, %v, want the mode %v", info, err, mode)
+		}
+	}
+	write(0o664)
+	defer func() { chmod = (*os.File).Chmod }()
+	chmod = func(*os.File, fs.FileMode) error { return syscall.EPERM }
+	write(0o600)
+	write(0o644)
+}

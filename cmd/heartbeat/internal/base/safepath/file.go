@@ -123,16 +123,26 @@ func (f *File) Write(data []byte, mode fs.FileMode) error {
 	return f.WriteAs(data, mode, func(*os.File) error { return nil })
 }
 
+// restoreMode gives a new file the permissions that the umask has removed. Some network file systems refuse every
+// chmod, so it makes none without need.
+func restoreMode(f *os.File, mode fs.FileMode) error {
+	info, err := f.Stat()
+	if err != nil || info.Mode()&mode == mode {
+		return err
+	}
+	return f.Chmod(mode)
+}
+
 // WriteAs is like Write, and calls setOwner before the new file gets its name.
 func (f *File) WriteAs(data []byte, mode fs.FileMode, setOwner func(*os.File) error) error {
 	tmp := f.Sibling("." + f.name + "." + rand.Text()[:8])
-	out, err := tmp.Create(0o600)
+	out, err := tmp.Create(mode)
 	if err != nil {
 		return named(f.Path, err)
 	}
 	_, err = out.Write(data)
 	// The mode comes first: root without CAP_FOWNER cannot change that of a file that it has given away.
-	if err = errors.Join(err, out.Chmod(mode), setOwner(out), out.Sync(), out.Close()); err == nil {
+	if err = errors.Join(err, restoreMode(out, mode), setOwner(out), out.Sync(), out.Close()); err == nil {
 		err = tmp.RenameTo(f)
 	}
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"syscall"
 
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
@@ -63,13 +64,22 @@ func stage(target *safepath.File, content []byte) (*safepath.File, error) {
 			target.Path, err)
 	}
 	if _, err = f.Write(content); err == nil && old != nil {
-		err = errors.Join(copyOwner(f, old), f.Chmod(old.Mode())) // in this order: chown clears the set-ID bits
+		err = errors.Join(copyOwner(f, old), copyMode(f, old)) // in this order: chown clears the set-ID bits
 	}
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		_ = candidate.Remove()
 		return nil, fmt.Errorf("cannot write %s: %w", target.Path, err)
 	}
 	return candidate, nil
+}
+
+// copyMode makes no needless chmod, which a share with one mode for all files may refuse.
+func copyMode(f *os.File, from fs.FileInfo) error {
+	info, err := f.Stat()
+	if err != nil || info.Mode() == from.Mode() {
+		return err
+	}
+	return f.Chmod(from.Mode())
 }
 
 func rename(candidate, target *safepath.File) error {
