@@ -526,8 +526,10 @@ voters:
 
 leave:
   # Time limit for a graceful leave. Members that are not reached in time see a
-  # failure instead. Keep it below the supervisor's stop timeout (docker stop:
-  # 10 s, heartbeat.service: 30 s).
+  # failure instead. A whole stop takes at most 8 s, of which the handover of
+  # leads gets 5 s. A value above 5s stretches both in proportion, so keep it
+  # below 60% of the supervisor's stop timeout (docker stop: 10 s,
+  # heartbeat.service: 30 s).
   # Allowed: 100ms to 1m.
   #timeout: 5s
 

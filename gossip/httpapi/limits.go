@@ -11,7 +11,7 @@ const (
 	maxBlocking    = 4096               // blocking queries whose callers have the same role
 	maxSeeds       = 64                 // seeds of one join
 	maxTagFilters  = 32                 // tag conditions of one query
-	maxSlowRequest = 60 * time.Second   // join, leave, force-leave, tags: they wait for other nodes
+	maxSlowRequest = 60 * time.Second   // join, force-leave, tags: they wait for other nodes
 	headerTimeout  = 5 * time.Second    // until a request's header is whole
 	readTimeout    = 15 * time.Second   // until a request is whole
 	writeTimeout   = 15 * time.Second   // until an answer is taken by its reader

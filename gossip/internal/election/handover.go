@@ -69,14 +69,13 @@ func (k *Manager) askLeaders(ctx context.Context) map[uint64]string {
 	if !leads {
 		return nil
 	}
-	list := k.List(ctx)
+	list, ok := k.awaitMajority(ctx)
+	if !ok {
+		return nil
+	}
 	asked := map[uint64]string{}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	// When a whole cluster stops, the last Raft leader still answers for a moment, but it can commit no release.
-	if !list.Decided || k.majorityDown() {
-		return nil
-	}
 	for _, w := range k.wants {
 		i := slices.IndexFunc(list.Answers, func(a lead.Answer) bool { return a.Lead == w.lease.Lead })
 		if w.held.Number != 0 && i >= 0 && hasSuccessor(list.Answers[i], k.cfg.Name) {
@@ -85,6 +84,46 @@ func (k *Manager) askLeaders(ctx context.Context) map[uint64]string {
 		}
 	}
 	return asked
+}
+
+// votersReturn is how long a stopping leader waits for voters that may only be restarting.
+const votersReturn = 5 * time.Second
+
+// awaitMajority lists the leads once the voters can commit a release, and reports whether they can.
+func (k *Manager) awaitMajority(ctx context.Context) (list List, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, votersReturn)
+	defer cancel()
+	if list, ok = k.listIfMajority(ctx); ok {
+		return list, true
+	}
+	for wait.For(ctx, 100*time.Millisecond) {
+		// A new Raft leader learns of the candidates only as they ask again.
+		if list, ok = k.listIfMajority(ctx); ok && k.hasSuccessors(list) {
+			break
+		}
+	}
+	return list, ok
+}
+
+// listIfMajority checks the members too, because the last Raft leader of a stopping cluster still answers for a moment.
+func (k *Manager) listIfMajority(ctx context.Context) (list List, ok bool) {
+	majorityUp := func() bool {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		return !k.majorityDown()
+	}
+	if !majorityUp() {
+		return List{}, false
+	}
+	list = k.List(ctx)
+	return list, list.Decided && majorityUp()
+}
+
+// hasSuccessors reports whether the list has a successor for some lead of this node.
+func (k *Manager) hasSuccessors(list List) bool {
+	return slices.ContainsFunc(list.Answers, func(a lead.Answer) bool {
+		return a.Row.Node == k.cfg.Name && hasSuccessor(a, k.cfg.Name)
+	})
 }
 
 // awaitsVoters reports whether a release is unanswered, although the voters can answer it.

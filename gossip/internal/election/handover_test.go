@@ -175,6 +175,32 @@ func TestLeaderIsNotAskedToHandOverToAnIneligibleCandidate(t *testing.T) {
 	})
 }
 
+func TestHandOverWaitsForVotersThatAreRestarting(t *testing.T) {
+	for _, restarting := range [][]string{{"n1", "n2"}, {"n2", "n3"}, {"n1", "n3"}, {"n1", "n2", "n3"}} {
+		withVoters(t, func(t *testing.T, c *cluster) {
+			w := c.campaign("n4", lead.Terms{})
+			got := next(t, w, Got, time.Second)
+			successor := c.campaign("n5", lead.Terms{})
+			next(t, successor, Waiting, time.Second)
+			for _, name := range restarting {
+				c.kill(name)
+			}
+			began, done := time.Now(), make(chan []string, 1)
+			go func() { done <- w.keeper.HandOver(t.Context()) }()
+			time.Sleep(1500 * time.Millisecond)
+			for _, name := range restarting {
+				c.start(name)
+			}
+			next(t, w, Asked, votersReturn)
+			c.release(w, got, lead.Released)
+			next(t, successor, Got, 7*time.Second-time.Since(began))
+			if held := <-done; held != nil {
+				t.Errorf("gave up on %v", held)
+			}
+		})
+	}
+}
+
 // A node that restarts looks like one that has stopped, but it returns in time to take over or to vote.
 func TestHandOverOutlastsARestart(t *testing.T) {
 	for name, nodes := range map[string]struct{ downBefore, downDuring []string }{

@@ -220,8 +220,11 @@ func (v *Voter) full(now time.Duration) bool {
 
 // obstacle returns why a candidate cannot have the lead now, if so, and for how long that lasts at least.
 func (v *Voter) obstacle(now time.Duration, c Claim) (Cause, time.Duration) {
-	turn := v.turns[c.Lead]
-	if now >= turn.until {
+	turn, row := v.turns[c.Lead], v.table.Rows[c.Lead]
+	// A leader that favorHolders waits for may release the lead instead, as when its agent stops.
+	released := row.Number == 0 && row.End != Expired
+	declined := released && turn.to != "" && turn.to == row.Node
+	if now >= turn.until || declined {
 		delete(v.turns, c.Lead)
 		turn.to, turn.by = "", ""
 	}
