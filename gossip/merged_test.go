@@ -3,9 +3,12 @@ package gossip
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/internal/swim/heal"
 	"heartbeat/gossip/wire"
@@ -30,20 +33,22 @@ func told(t *testing.T, n *Node, now bool) string {
 	return ""
 }
 
-// When an address passes from one cluster to another that cannot be told from it, they become one, and everybody on both sides hears of it. A part
-// of the own cluster in which the member was replaced is no other one.
-func TestWhenTwoClustersBecomeOneAllAreTold(t *testing.T) {
+// A part of the own cluster in which the member was replaced is no other cluster.
+func TestReusedAddressMergesNothing(t *testing.T) {
 	for _, tc := range []struct {
-		name   string
-		others []string // who the one that is found has joined; n2 is a member that failed as well
-		want   string   // nothing for no word of it
+		name    string
+		cluster string
+		others  []string // that have joined the node at the address; n2 is a member that failed as well
+		ours    bool
 	}{
-		{"somebody alone", nil, "n1 looked for the failed member n4 and found m1 at its address, which was alone and is a member now"},
-		{"another cluster", []string{"m2", "m3"}, "n1 looked for the failed member n4 and found m1 at its address, of another cluster with 3 members"},
-		{"the other half", []string{"n2"}, ""},
+		{"a lone node", "", nil, false},
+		{"another cluster", "", []string{"m2", "m3"}, false},
+		{"another cluster of the same name", "shop", []string{"m2"}, false},
+		{"the other half", "", []string{"n2"}, true},
 	} {
 		runVirtual(t, tc.name, func(t *testing.T) {
 			still := func(c *Config) {
+				c.Cluster = tc.cluster
 				c.HealInterval, c.GossipToTheDead = 0, 0
 				c.RetransmitMult = LAN().RetransmitMult // the local profile misses a member in about 1 of 15,000 runs
 			}
@@ -72,26 +77,38 @@ func TestWhenTwoClustersBecomeOneAllAreTold(t *testing.T) {
 			}
 
 			failed, _ := nodes[0].View().Member("n4")
-			if reached, _ := nodes[0].parts().Healer.TryMember(heal.Target{Name: failed.Name, Addr: failed.Addr}); !reached {
-				t.Fatal("nobody was reached")
+			reached, _ := nodes[0].parts().Healer.TryMember(heal.Target{Name: failed.Name, Addr: failed.Addr})
+			if _, listed := nodes[0].View().Member("m1"); reached != tc.ours || listed != tc.ours {
+				t.Errorf("n1 has exchanged state: %t; it lists m1: %t", reached, listed)
 			}
-			if tc.want == "" {
-				if why := told(t, nodes[0], true); why != "" {
-					t.Errorf("n1 was told: %s", why)
-				}
-				return
-			}
-			for _, n := range all {
-				if why := told(t, n, false); !strings.HasPrefix(why, tc.want) {
-					t.Errorf("%s was told: %s", n.Self().Name, why)
-				}
-			}
-			found, _ := nodes[0].View().Member("m1")
-			if _, _, at := nodes[0].detector.LastMerge(); at.Sub(found.FirstSeen) < heal.SettleRounds*c.GossipInterval {
-				t.Errorf("the notice went out after %v, before the two sides could know each other", at.Sub(found.FirstSeen))
+			if why := told(t, nodes[0], true); why != "" {
+				t.Errorf("n1 was told: %s", why)
 			}
 		})
 	}
+}
+
+func TestMergeWithPlainMemberlistIsReported(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		nodes := cluster(t, 3, func(c *Config) { c.Cluster = "" })
+		time.Sleep(10 * time.Second)
+		var plain []*memberlist.Memberlist
+		for _, name := range []string{"p1", "p2"} {
+			c := memberlist.DefaultLANConfig()
+			c.Name, c.BindAddr, c.BindPort, c.LogOutput = name, "127.0.0.1", 0, io.Discard
+			plain = append(plain, startPlain(t, c))
+		}
+		for _, seeds := range [][]string{{plain[1].LocalNode().Address()}, seedOf(nodes[2])} {
+			if _, err := plain[0].Join(seeds); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, n := range nodes {
+			if why := told(t, n, false); !strings.Contains(why, "have merged") {
+				t.Errorf("%s was told: %s", n.Self().Name, why)
+			}
+		}
+	})
 }
 
 func TestMergeOutlastsARestart(t *testing.T) {

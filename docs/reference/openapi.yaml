@@ -2129,8 +2129,7 @@ components:
         kind:
           description: One of `joined`, `updated`, `suspected`, `refuted`, `lapsed`, `failed`, `left`, `removed`,
             `condition`, `conflict`, `merged`, `announcement`, `service`, an opt-in kind, or the notices `lost`
-            and `reset`. In `merged`, the member belonged to another cluster, or was alone, and had the address
-            of a failed member.
+            and `reset`. In `merged`, the member belonged to another cluster.
           type: string
         lost:
           description: Number of missed events, for `lost`.

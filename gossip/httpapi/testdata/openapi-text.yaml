@@ -408,7 +408,7 @@ fields:
     id: Pass it as `since` or Last-Event-ID to resume.
     kind: One of `joined`, `updated`, `suspected`, `refuted`, `lapsed`, `failed`, `left`, `removed`, `condition`,
       `conflict`, `merged`, `announcement`, `service`, an opt-in kind, or the notices `lost` and `reset`. In `merged`,
-      the member belonged to another cluster, or was alone, and had the address of a failed member.
+      the member belonged to another cluster.
     at: When the node saw the change.
     member: The member after the change. Absent for `condition` and notices.
     before: The member's previous state; absent for a new member.

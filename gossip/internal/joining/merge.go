@@ -100,7 +100,7 @@ func (w *Watcher) confirm(ctx context.Context, c claim) {
 	self := w.host.Name()
 	switch {
 	case !established, time.Since(other.FirstSeen) > 30*w.cfg.ProbeInterval: // or the two sides of a partition
-	case c.Confirmed:
+	case c.Confirmed, !w.host.Understands(other.Addr): // plain memberlist cannot confirm
 		w.detector.AnnounceMerge(wire.Merged{Sought: c.Other, Found: self, Size: c.Size, By: c.By, Via: wire.ViaSeed})
 	default:
 		w.sendClaim(c.Other, claim{By: c.By, Other: self, Size: c.Size, Confirmed: true})

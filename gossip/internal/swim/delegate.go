@@ -147,13 +147,6 @@ func (o delegate) NotifyMerge(others []*memberlist.Node) error {
 		return errPredatesRound
 	}
 	d.digests.Exchanged()
-	d.healer.Met(func(yield func(string, netip.AddrPort) bool) {
-		for _, p := range others {
-			if addr, up := UpAt(p); up && !yield(p.Name, addr) {
-				return
-			}
-		}
-	})
 	if d.cfg.Merge != nil {
 		if err := d.cfg.Merge.NotifyMerge(others); err != nil {
 			return err

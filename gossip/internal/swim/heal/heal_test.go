@@ -129,9 +129,8 @@ func (w *world) Tell(in membership.Input) {
 	w.notes = append(w.notes, in.(membership.Healed))
 }
 
-func (*world) AwaitRound()               {}
-func (*world) AnnounceMerge(wire.Merged) {}
-func (*world) Left() bool                { return false }
+func (*world) AwaitRound() {}
+func (*world) Left() bool  { return false }
 func (*world) IsSelf() func(netip.AddrPort) bool {
 	return func(a netip.AddrPort) bool { return a == self }
 }

@@ -8,7 +8,6 @@ import (
 
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
-	"heartbeat/membership"
 )
 
 // Other memberlist programs, such as Alertmanager, exchange state with any peer, which would merge the two clusters. So
@@ -28,19 +27,34 @@ func (h *Healer) belongs(addr netip.AddrPort) (bool, error) {
 	return wire.ListsOurs(answer)
 }
 
-// askSaved checks the responder at an address from a saved member list, which may have been given away while the
-// cluster was down. It is a stranger unless it lists a live member that this node knows.
-func (h *Healer) askSaved(addr netip.AddrPort, who peers.Who, view *membership.View) peers.Who {
-	listed, err := h.node.List(addr, h.cfg.ProbeTimeout)
-	if err != nil && peers.RefusalOf(err) == peers.NotNow {
+// identify checks the responder at a failed member's address, which may have been given to a host of another cluster
+// with the same key, or with none. It is a stranger unless it lists a member that this node knows. At an address from a
+// saved member list, that member must be live, because the whole cluster may have been retired.
+func (h *Healer) identify(t Target, who peers.Who) peers.Who {
+	listed, err := h.node.List(t.Addr, 3*h.cfg.ProbeInterval) // enough to repeat a lost SYN
+	if err != nil {
+		h.log.Debug().Err(err).Stringer("addr", t.Addr).Msg("healing: it answered, but did not list its members")
+		refused := peers.RefusalOf(err) != peers.NotNow
+		unidentified := who == peers.Silent && !h.cfg.Apart // as in belongs
+		if showsStranger(err, who) || unidentified || (t.saved && refused) {
+			return peers.Stranger
+		}
 		return peers.Nobody
 	}
+	view := h.node.View()
 	for _, m := range listed {
-		if _, known := view.Member(m.Name); known && m.Live {
+		if _, known := view.Member(m.Name); known && (m.Live || !t.saved) {
 			return who
 		}
 	}
 	return peers.Stranger
+}
+
+// showsStranger reports whether a failed stream shows that the responder cannot be a member. An overloaded member
+// would still answer packets.
+func showsStranger(err error, who peers.Who) bool {
+	why := peers.RefusalOf(err)
+	return why == peers.AnotherCluster || why == peers.AnotherProgram || (why == peers.WithoutAnswer && who == peers.Silent)
 }
 
 // askForMembers returns the beginning of the response to wire.AskForMembers.
