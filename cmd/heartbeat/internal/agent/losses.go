@@ -25,6 +25,8 @@ type loss struct {
 	file    stateFile
 	restore string // see stateFile.restoreAdvice
 	inPlace bool   // it could not be set aside, so only this process knows of the loss
+	// mended, if set, reports whether the loss has no effect at present.
+	mended func() bool
 }
 
 // durableFiles hold acknowledged changes, and no agent removes them.
@@ -94,6 +96,9 @@ func (l *losses) run(ctx context.Context) {
 func (l *losses) problems() (found []gossip.Problem) {
 	for _, value := range l.files.Range {
 		one := value.(loss)
+		if one.mended != nil && one.mended() {
+			continue
+		}
 		f := &one.file
 		args := map[string]string{"file": f.name, "lost": f.lost, "acknowledge": "restart the agent"}
 		if one.restore != "" {

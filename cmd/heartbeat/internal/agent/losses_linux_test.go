@@ -44,7 +44,7 @@ func TestLostStateIsReportedUntilAcknowledged(t *testing.T) {
 		{"board", empty, "announcements"},
 		{sessionsFile, empty, "pending releases"},
 		{"sessions", empty, "pending releases"},
-		{snapshotName, empty, ""},
+		{snapshotName, empty, "heartbeat join"},
 		{historyName, empty, ""},
 		{eventsFile, func(path string) error { return os.WriteFile(path, []byte("x"), 0o600) }, ""},
 	} {

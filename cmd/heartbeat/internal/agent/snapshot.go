@@ -2,6 +2,8 @@ package agent
 
 import (
 	"encoding/json"
+	"io/fs"
+	"os"
 	"reflect"
 	"slices"
 	"time"
@@ -81,7 +83,9 @@ type resumedRun struct {
 
 // resume passes the snapshot to the node. The file is written only on a change, so until says when the last run ended.
 func (f *snapshotFile) resume(rejoin config.Rejoin, seeds []string, until time.Time) (run resumedRun) {
+	read := false
 	f.load(func(data []byte) error {
+		read = true
 		var end runEnd
 		var lists struct{ Members, Departed []struct{} }
 		if err := unseal(snapshotKind, snapshotVersion, data, &run.owner, &end, &lists); err != nil {
@@ -101,8 +105,30 @@ func (f *snapshotFile) resume(rejoin config.Rejoin, seeds []string, until time.T
 		}
 		return nil
 	})
+	f.noteDamage(read)
 	_, _ = f.node.Resume(nil, gossip.ResumeOptions{}) // without a usable snapshot, the node still awaits this call
 	return run
+}
+
+// noteDamage reports an unreadable or damaged snapshot for as long as the node knows no other member: without seeds,
+// nothing leads it back to its cluster. A snapshot that was set aside because it is of another cluster is no loss.
+func (f *snapshotFile) noteDamage(read bool) {
+	if f.dir == nil || f.losses == nil {
+		return
+	}
+	asides, _ := fs.Glob(os.DirFS(f.dir.path), f.name+".corrupt-*") // only a bad pattern fails
+	damaged := slices.ContainsFunc(asides, func(name string) bool {
+		data, err := readBounded(f.dir.file(name), f.maxBytes())
+		return err != nil || unseal(snapshotKind, snapshotVersion, data) != nil
+	})
+	unreadable := !read && f.isThere()
+	if !damaged && !unreadable {
+		return
+	}
+	one := loss{file: f.stateFile, inPlace: !damaged, mended: func() bool { return f.node.View().Len() > 1 }}
+	one.file.lost = "joins"
+	one.restore = "the node is alone now, so use `heartbeat join` to "
+	f.losses.files.Store(f.name, one)
 }
 
 // write saves the node's checkpoint unless only its time has changed, and reports whether the file is up to date.
