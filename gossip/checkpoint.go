@@ -41,7 +41,7 @@ type ResumeOptions struct {
 // take their side for the whole cluster. If it had left, it counts itself only after its readmission. It reports absent
 // members as the problem member_missing until about 30 probe intervals after it has met another member, and then
 // records them as failed, or as left if they had left. If the checkpoint is so old that others may have forgotten a
-// leave (21 hours by default), its members serve only to rejoin.
+// leave (21 hours by default), its members count only until a peer with a majority has supplied its view.
 func (n *Node) Resume(checkpoint []byte, opts ResumeOptions) ([]membership.Member, error) {
 	defer n.detector.ReleaseInbound()
 	if checkpoint == nil {

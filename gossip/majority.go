@@ -8,20 +8,28 @@ import (
 	"heartbeat/membership"
 )
 
-// A partition may have begun too recently for the view to show it. So a node probes a sample of the alive members
-// before a decision that only the majority may take.
+// A partition may have begun too recently for the view to show it. So a node probes alive members before a decision that
+// only the majority may take.
 
-// viewSample covers a cluster of nine, and misses the loss of half of a larger one at most once in 256 times.
-const viewSample = 8
+const (
+	// viewSample covers a cluster of nine, and misses the loss of half of a larger one at most once in 256 times.
+	viewSample = 8
+	// maxProbeBatch bounds the probes in flight.
+	maxProbeBatch = 64
+)
 
-// probeSample returns the members of a sample that answer, and whether all do.
-func (n *Node) probeSample() (answering []string, all bool) {
-	alive := slices.DeleteFunc(n.detector.Others(), func(m membership.Member) bool { return m.State != membership.Alive })
-	sample := random.Some(alive, viewSample)
+// aliveOthers returns the other alive members in random order.
+func (n *Node) aliveOthers() []membership.Member {
+	notAlive := func(m membership.Member) bool { return m.State != membership.Alive }
+	return random.Shuffled(slices.DeleteFunc(n.detector.Others(), notAlive))
+}
+
+// answering probes the members at once, and returns those that answer.
+func (n *Node) answering(members []membership.Member) (answering []string) {
 	health := n.detector.LocalHealth()
 	var mu sync.Mutex
 	var probes sync.WaitGroup
-	for _, m := range sample {
+	for _, m := range members {
 		probes.Go(func() {
 			rtt, _ := n.detector.RTT(m.Name) // the late answers of a single peer do not show in local health
 			if n.detector.Answers(m, health.Timeout(max(n.cfg.ProbeInterval, rtt*3/2))) {
@@ -33,26 +41,40 @@ func (n *Node) probeSample() (answering []string, all bool) {
 	}
 	probes.Wait()
 	if n.detector.Context().Err() != nil { // canceled probes count as answered
-		return nil, false
+		return nil
 	}
-	return answering, len(answering) == len(sample)
+	return answering
 }
 
-// viewIsCurrent reports whether the whole sample answers.
+// viewIsCurrent reports whether a whole sample answers. After a full stop all nodes ask that at once, so they cannot
+// afford to probe a majority.
 func (n *Node) viewIsCurrent() bool {
-	_, all := n.probeSample()
-	return all
+	alive := n.aliveOthers()
+	sample := alive[:min(len(alive), viewSample)]
+	return len(n.answering(sample)) == len(sample)
 }
 
-// confirmMajority is viewIsCurrent that a majority of answers also satisfies. A member that always answers late stays
-// alive, and would otherwise hold up every release of sessions.
+// confirmMajority probes members in growing batches, until a majority or all alive members have answered. It does not
+// need every answer: a member that always answers late stays alive, and would hold up every release of sessions.
 func (n *Node) confirmMajority() bool {
 	if n.joins.MayLackMembers() {
 		return false
 	}
-	answering, confirmed := n.probeSample()
-	if !confirmed {
+	alive := n.aliveOthers()
+	var answering []string
+	for rest, size := alive, viewSample; len(rest) > 0; size = min(2*size, maxProbeBatch) {
+		batch := rest[:min(len(rest), size)]
+		rest = rest[len(batch):]
+		answers := n.answering(batch)
+		if len(answers) == 0 { // this node is probably cut off, and the caller tries again
+			return false
+		}
+		answering = append(answering, answers...)
+		confirmed := false
 		n.detector.Read(func(c *membership.Core) { confirmed = c.MajorityWith(answering) })
+		if confirmed {
+			return true
+		}
 	}
-	return confirmed
+	return len(answering) == len(alive)
 }

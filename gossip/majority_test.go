@@ -46,3 +46,23 @@ func TestLateAnswersConfirmTheView(t *testing.T) {
 		}
 	})
 }
+
+// Any eight members would be enough of a sample if they were all on this node's side.
+func TestConfirmMajorityHearsFromAMajority(t *testing.T) {
+	inCutCluster(t, 24, time.Minute, func(t *testing.T, c *cutCluster) {
+		n := c.all[23]
+		began := time.Now()
+		if !n.confirmMajority() {
+			t.Fatal("all members answer, but there is no majority")
+		}
+		heard := 1
+		for _, m := range n.detector.Others() {
+			if !n.detector.LastHeard(m).Before(began) {
+				heard++
+			}
+		}
+		if 2*heard <= len(c.all) {
+			t.Errorf("%d of %d members have confirmed a majority", heard, len(c.all))
+		}
+	})
+}

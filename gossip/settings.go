@@ -340,7 +340,7 @@ var table = []setting.Of[Config]{
 	{Key: "members.forget_failed", Kind: "duration", Bounds: "1m to 365d", Default: "72h",
 		Field: func(c *Config) any { return &c.ForgetFailed },
 		Text: `How long a failed member stays in the view. Reconnection attempts continue for this long, so a longer
-			time lets a host rejoin automatically after a longer outage.`},
+			time lets a host rejoin automatically after a longer outage. A node without a majority keeps the member.`},
 	{Key: "members.forget_left", Kind: "duration", Bounds: "1m to 365d", Default: "24h",
 		Field: func(c *Config) any { return &c.ForgetLeft },
 		Text:  `How long a member that left stays in the view. The entry is informational.`},

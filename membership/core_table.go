@@ -19,6 +19,7 @@ type table struct {
 	via    map[string]string // the relay of each member that only a relay reaches; shared by views, so never written
 
 	awaited      []string // see Awaited
+	unlisted     unlisted
 	verification verification
 	untroubled   trouble // see trouble
 }

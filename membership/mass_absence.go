@@ -293,7 +293,7 @@ func (c *Core) decideAbsent(absent []*row) (backlog bool) {
 		}
 		wait := c.absenceTimeout(r, a, inMajority)
 		r.suspicion.noteExtension(wait, c.now-a.since)
-		if !unaware && a.rounds > 1 && c.now >= a.since+wait.length {
+		if !unaware && a.rounds > 1 && c.now >= a.since+wait.length && !c.answeredLately(r) {
 			due = append(due, r)
 		}
 	}
@@ -305,6 +305,13 @@ func (c *Core) decideAbsent(absent []*row) (backlog bool) {
 		c.convictAbsent(r, c.rounds.missing[r])
 	}
 	return len(due) > batchSize
+}
+
+// answeredLately reports whether this node's own evidence contradicts the rounds. A node that loses most of its incoming
+// packets gets few marks, and the probe that confirms them is likely to be lost too (rule 2).
+func (c *Core) answeredLately(r *row) bool {
+	v := c.cfg.Verdicts
+	return r.answeredAt != 0 && c.now-r.answeredAt < v.Silence-2*v.ProbeInterval
 }
 
 // mayAnswerSoon reports whether an absent member gets more time before it is unreachable. Marks from a brief outage

@@ -222,6 +222,9 @@ func (c *Core) probedInRound(index int, in Probed) {
 	if r == nil || r.life != p.life {
 		return
 	}
+	if in.Answered && r.fact.state == Suspect { // an earlier final probe no longer confirms memberlist's report (rule 9)
+		r.suspicion.own.answered(c.now)
+	}
 	if in.Answered && r.missedAt != 0 { // any answer ends its silence in the isolation check (rules 2 and 10)
 		defer c.isolationChecked(RollCall{Answering: []string{in.Subject}})
 	}

@@ -504,3 +504,22 @@ func TestOneProbeDecidesTheLastSuspect(t *testing.T) {
 		t.Error("the silent member has not failed")
 	}
 }
+
+// The peers' pages keep marking the zone silent, and this node's next probes are lost.
+func TestMemberThatHasJustAnsweredDoesNotFail(t *testing.T) {
+	z := loseThird(t, 10)
+	z.pass(4 * time.Second)
+	z.step(Checked{Subject: "n1", Incarnation: 1, Answered: true})
+	z.pass(4 * time.Second)
+	if m, _ := z.core.View(z.now).Member("n1"); m.State == Failed || z.failed() != 9 {
+		t.Fatalf("4 s after its answer, n1 is %v, and %d members have failed", m.State, z.failed())
+	}
+	if z.pass(6 * time.Second); z.failed() != 10 {
+		t.Errorf("%d of 10 members have failed in the end", z.failed())
+	}
+}
+
+// In this run, a suspect misses its final probe, answers a probe of the roll, and is then reported by memberlist.
+func TestAnswerInARoundOutdatesTheFinalProbe(t *testing.T) {
+	newWorld(t, 14158, map[string]int{}).run()
+}

@@ -16,6 +16,10 @@ const maxPruned = 1024
 // fresh returns the maximum age at which a record with that retention is sent and accepted.
 func fresh(retention time.Duration) time.Duration { return retention - retention/16 }
 
+// RetainedAge is the highest age that is reported for a member that must outlast its retention, because it still
+// counts. Every release accepts a record of that age.
+func RetainedAge(retention time.Duration) time.Duration { return retention / 16 * 13 }
+
 // Records returns what this node remembers of failed, left and pruned members, newest
 // first, for the user state of a push/pull. It costs O(n log n).
 func (c *Core) Records(now time.Time) []Record {
@@ -24,6 +28,9 @@ func (c *Core) Records(now time.Time) []Record {
 	for _, r := range c.table.rows {
 		f := r.fact
 		age := max(0, at-f.since)
+		if c.admission.outvoted && f.state == Failed && (r.stable || r.nominee) { // newcomers must learn of it
+			age = min(age, RetainedAge(c.retention(Failed, f.tags)))
+		}
 		if f.state.held() || f.local || age >= fresh(c.retention(f.state, f.tags)) {
 			continue
 		}

@@ -326,9 +326,7 @@ func (n *node) checkVerdict(m *observed, c Change) {
 	case "mass_failure":
 		n.require(n.marked(m, v.EngineTimeout), "rule 14: no round has marked %s", name) // a confirmation can take so long
 		n.require(n.now-n.oracle.silenceAt <= v.ProbeInterval, "rule 14: no probe of this node confirms the roll")
-		listedDefect := m.finalAt != 0 && n.loss[n.id] >= heavyLoss // "Wrong verdicts and outages" in guarantees.md
-		n.require(n.now-m.answeredAt >= v.Silence-2*v.ProbeInterval || listedDefect,
-			"rules 2 and 14: %s answered at %v", name, m.answeredAt)
+		n.require(n.now-m.answeredAt >= v.Silence-2*v.ProbeInterval, "rules 2 and 14: %s answered at %v", name, m.answeredAt)
 	case "suspicion_timeout":
 		n.require(m.reportedAt != 0, "rule 9: memberlist did not report %s", name)
 		heldSince := m.reportedAt

@@ -281,6 +281,7 @@ func (c *Core) end(subject string, inc uint32, why purpose) (*row, pendingProbe)
 
 // checked records the result of a brief probe.
 func (c *Core) checked(in Checked) {
+	c.noteAnswer(in.Subject, in.Answered)
 	switch r, _ := c.end(in.Subject, in.Incarnation, asCheck); {
 	case r == nil:
 	case in.Answered:
@@ -292,8 +293,16 @@ func (c *Core) checked(in Checked) {
 	}
 }
 
+// noteAnswer dates an answer, even if its probe or suspicion has ended meanwhile.
+func (c *Core) noteAnswer(name string, answered bool) {
+	if r := c.table.peek(name); r != nil && answered {
+		r.answeredAt = c.now
+	}
+}
+
 // probed records the result of a witness's or a final probe.
 func (c *Core) probed(in Probed) {
+	c.noteAnswer(in.Subject, in.Answered)
 	if in.Early && !in.Refused {
 		return
 	}

@@ -306,7 +306,7 @@ members:
 
   # How long a failed member stays in the view. Reconnection attempts continue
   # for this long, so a longer time lets a host rejoin automatically after a
-  # longer outage.
+  # longer outage. A node without a majority keeps the member.
   # Allowed: 1m to 365d.
   #forget_failed: 72h
 

@@ -181,7 +181,7 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 		out.Headline, out.Incidents = toIncidents(incidents)
 		findings = survey.Explained(incidents)
 	}
-	if waiting := survey.ReadmissionHeadline(); waiting != "" {
+	if waiting := survey.MajorityHeadline(); waiting != "" {
 		out.Headline = strings.TrimPrefix(out.Headline+"; "+waiting, "; ")
 	}
 	// Only the Raft leader reports on leads and jobs, so its absence must not look like the absence of problems.

@@ -24,7 +24,7 @@ const (
 // Absent returns the records that the cluster lacks about the members of the last run.
 func (j *Joiner) Absent() []membership.Record {
 	last := j.expected.Load()
-	if last == nil || last.restored.Load() || j.outdated(last) {
+	if last == nil || last.restored.Load() || j.obsolete(last) {
 		return nil
 	}
 	return j.lacking(last)
@@ -35,6 +35,7 @@ func (j *Joiner) lacking(last *lastRun) (absent []membership.Record) {
 	view := j.detector.View()
 	sameCluster := view.Count(membership.Alive) == 1
 	stoppedWithOthers := last.nearbyLeaves().anyTogether()
+	tied := j.permanentMembersTie(last, view)
 	pruned := map[string]bool{}
 	for _, r := range j.detector.Records() {
 		pruned[r.Name] = r.Pruned
@@ -42,7 +43,7 @@ func (j *Joiner) lacking(last *lastRun) (absent []membership.Record) {
 	for _, m := range last.members {
 		known, ok := view.Member(m.Name)
 		sameCluster = sameCluster || ok && !known.Local
-		if m.Ephemeral() {
+		if m.Ephemeral() && (!tied || !j.stillCounts(last, m)) {
 			continue
 		}
 		state, since := last.stateOf(m)
@@ -56,11 +57,15 @@ func (j *Joiner) lacking(last *lastRun) (absent []membership.Record) {
 			r.ForcedOut = m.ForcedOut
 			retention = j.cfg.ForgetLeft
 		}
+		if m.Ephemeral() {
+			r.Tags = map[string]string{membership.TagEphemeral: "true"}
+			retention = min(retention, membership.EphemeralRetention)
+		}
 		// Another node may have restored an older state. Left overrides failed, except at a higher incarnation.
 		switch restored := known.Incarnation == 0; {
 		case !ok:
 		case (restored || r.ForcedOut) && known.State == membership.Failed && r.State == membership.Left:
-			if outlastsLeave(known.Since, since, r.ForcedOut) {
+			if outlastsLeave(known.Since, since, r.ForcedOut) && !j.isUndated(known, since, last) {
 				continue
 			}
 			r.Incarnation = known.Incarnation // this node may have crashed before its order reached anyone
@@ -72,7 +77,11 @@ func (j *Joiner) lacking(last *lastRun) (absent []membership.Record) {
 		default:
 			continue
 		}
-		if r.Age = time.Since(since); r.Age < retention*7/8 && !pruned[m.Name] {
+		r.Age = time.Since(since)
+		if r.Age >= retention*7/8 && j.stillCounts(last, m) {
+			r.Age = membership.RetainedAge(retention)
+		}
+		if r.Age < retention*7/8 && !pruned[m.Name] {
 			absent = append(absent, r)
 		}
 	}
@@ -80,6 +89,46 @@ func (j *Joiner) lacking(last *lastRun) (absent []membership.Record) {
 		return nil
 	}
 	return absent
+}
+
+// permanentMembersTie reports whether this node has crashed, and reaches exactly half of its permanent members, or has
+// none. The ephemeral ones then decide which side has the majority, so the absent ones must count.
+func (j *Joiner) permanentMembersTie(last *lastRun, view *membership.View) bool {
+	if last.leaves.Load() != nil || !slices.ContainsFunc(last.members, membership.Member.Ephemeral) {
+		return false
+	}
+	lead := 0
+	if !view.Self().Ephemeral() {
+		lead++
+	}
+	for _, m := range last.members {
+		switch now, _ := view.Member(m.Name); {
+		case m.Ephemeral(), m.State == membership.Left, now.State == membership.Left:
+		case now.State == membership.Alive:
+			lead++
+		default:
+			lead--
+		}
+	}
+	return lead == 0
+}
+
+// stillCounts reports whether a saved member needs a record although it is older than the retention: the member was in
+// the stable view, or its leave ends the wait of those that stopped with it.
+func (j *Joiner) stillCounts(last *lastRun, m membership.Member) bool {
+	_, counted := last.nearbyLeaves()[m.Name]
+	if !counted && m.State != membership.Left {
+		counted = slices.Contains(j.savedStableView(last), membership.StableHash(m.Name))
+	}
+	return counted && !j.viewReplaced(last)
+}
+
+// isUndated reports whether a failure was restored with membership.RetainedAge, for a member that left with this node at
+// that time. Its date then does not show that the member has returned since.
+func (j *Joiner) isUndated(failed membership.Member, left time.Time, last *lastRun) bool {
+	retention := j.cfg.ForgetFailed
+	bothOld := time.Since(left) >= retention*7/8 && time.Since(failed.Since) >= retention*3/4
+	return bothOld && last.nearbyLeaves().Together(failed)
 }
 
 // stateOf returns whether an absent member counts as failed or as left, and since when.

@@ -225,6 +225,9 @@ func (j *Joiner) joinThrough(ctx context.Context, s search, defaultPort int) (Jo
 				return errListed
 			}
 			if err := j.checkSaved(netip.MustParseAddrPort(addr), s.saved); err != nil {
+				if errors.Is(err, errMovedOn) {
+					j.movedOn.Store(new(netip.MustParseAddrPort(addr)))
+				}
 				return err
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -56,6 +57,11 @@ type Joiner struct {
 	firstSeeds  atomic.Pointer[[]string]    // of the first call of Rejoin
 	lastJoins   atomic.Pointer[JoinHistory] // never nil
 
+	movedOn atomic.Pointer[netip.AddrPort] // of the last saved member that has gone on without this node
+
+	sharing     atomic.Bool   // shareView runs
+	viewChanges atomic.Uint64 // calls of followMajority
+
 	sought soughtMembers
 	carry  carryover
 }
@@ -72,7 +78,29 @@ func New(h component.Host, d *swim.Detector, b *boards.Replicator, cfg Config) *
 
 // Component has no name, because it adds nothing to the HTTP API.
 func (j *Joiner) Component() component.Component {
-	return component.Component{API: &j.Watcher, Topic: topic, OnMessage: j.receive, Problems: j.problems}
+	return component.Component{API: &j.Watcher, Topic: topic, OnMessage: j.receive, Problems: j.allProblems}
+}
+
+// allProblems adds that the node is alone beside a former member. That one has either forced it out and forgotten it,
+// or joined another cluster, and only an operator can tell which.
+func (j *Joiner) allProblems() []component.Problem {
+	problems := j.problems()
+	addr := j.movedOn.Load()
+	if addr == nil || j.detector.Held() > 1 {
+		return problems
+	}
+	last := j.expected.Load()
+	if last == nil {
+		return problems
+	}
+	for _, m := range last.members {
+		isPruned := func(r membership.Record) bool { return r.Name == m.Name && r.Pruned }
+		if m.Addr == *addr && !slices.ContainsFunc(j.detector.Records(), isPruned) {
+			args := map[string]string{"member": m.Name, "address": addr.String()}
+			return append(problems, component.Problem{Code: "left_behind", Args: args})
+		}
+	}
+	return problems
 }
 
 func (j *Joiner) step(e event, reason error) (before Phase) {
@@ -126,6 +154,7 @@ func (j *Joiner) MemberChanged(m membership.Member) {
 		j.meet(false)
 	}
 	wait.Signal(j.changed)
+	j.followMajority()
 }
 
 // meet completes a membership that no join of this node has begun, but healing or another node's join.

@@ -38,6 +38,9 @@ func (j *Joiner) Resume(data []byte, opts ResumeOptions) ([]membership.Member, e
 	if (c.Left || c.Stopped) && c.Returning == nil { // saved by 0.6.0 or earlier
 		c.Returning = &returning{Unaware: c.failedNames()}
 	}
+	if c.wasUnadmitted(j.cfg.Name) {
+		c.Returning = nil
+	}
 	if opts.NewCluster {
 		c.Stable, c.Returning, c.Merge = nil, nil, nil
 	}
@@ -53,6 +56,13 @@ func (j *Joiner) Resume(data []byte, opts ResumeOptions) ([]membership.Member, e
 		j.ExpectJoinHistory(c.Joins)
 	}
 	return carry.rejoinThrough(), nil
+}
+
+// wasUnadmitted reports whether the node left as a newcomer, while members were missing. It is a newcomer again: a
+// readmission would make it count on the smaller side of a partition.
+func (c checkpoint) wasUnadmitted(self string) bool {
+	missedMembers := c.Returning != nil && len(c.Returning.Unaware) > 0
+	return missedMembers && len(c.Stable) > 1 && !slices.Contains(c.Stable, membership.StableHash(self))
 }
 
 func (carry *carryover) resume(c checkpoint, self string, opts ResumeOptions) {
@@ -88,6 +98,7 @@ func (j *Joiner) expectLastRun(c checkpoint) {
 	last.stable.Store(&c.Stable)
 	j.expected.Store(last)
 	j.ExpectDepartures(processes)
+	j.inherit(last)
 	if c.Returning != nil {
 		j.ExpectLeaves(c.Returning.Leaves)
 		j.ExpectReadmission(c.Returning.Unaware)

@@ -108,6 +108,20 @@ func (w *world) expect(c check, ok bool, format string, args ...any) {
 	}
 }
 
+// excused counts the evaluations of a check that a listed limit has replaced, and those that would have failed.
+type excused struct{ Applied, Needed int }
+
+// excuse takes the place of expect.
+func (w *world) excuse(c check, limit string, ok bool) {
+	key := fmt.Sprint(c, "/", limit)
+	e := w.result.Excused[key]
+	e.Applied++
+	if !ok {
+		e.Needed++
+	}
+	w.result.Excused[key] = e
+}
+
 // deadline is the time that a check allows for a result.
 type deadline struct {
 	since     float64 // when the cause of the result occurred

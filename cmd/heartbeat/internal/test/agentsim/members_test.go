@@ -215,8 +215,12 @@ func (w members) noteStrangers(p *process) {
 	}
 	if peers == len(hosts)-1 {
 		p.host.amongStrangers = false
-	} else if peers > 0 && veterans == 0 {
-		p.host.amongStrangers = true
+	} else if peers > 0 && veterans == 0 && !p.host.amongStrangers {
+		p.host.amongStrangers, p.host.strangersSince = true, w.now()
+	}
+	const foundingTime = 29 // membership's StableAfter, less a sample
+	if p.host.amongStrangers && veterans == 0 && w.now()-p.host.strangersSince > foundingTime {
+		p.host.foundedApart = true
 	}
 }
 
@@ -236,7 +240,8 @@ func (w members) checkCondition(p *process) {
 	if len(stayers) < firstEphemeral { // ephemeral members count beside fewer than three permanent ones
 		reached += len(h.side) - len(permanent(h.side))
 	}
-	if h.remembers() && reached < lost && w.now()-max(h.lastDown, h.lastStarved) > limit {
+	informed := h.remembers() || !h.admitted() && w.secondMajority(p) == ""
+	if informed && reached < lost && w.now()-max(h.lastDown, h.lastStarved) > limit {
 		c := p.condition()
 		w.expect(minorityKnown, c == membership.Minority || c == membership.Isolated, "%s is %v among %v", h, c, h.side)
 	}

@@ -127,3 +127,21 @@ func TestAgentRefusesFilesThatItMayNotOpen(t *testing.T) {
 	output, _ = cmd.CombinedOutput()
 	wantIn(t, string(output), "chown -R")
 }
+
+func TestCommandOfStatusRestoresALostMajority(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	agents, addrs := webHosts(t, 5)
+	startWithSeeds(t, agents[:3], addrs[2:3])
+	agents[0].crash()
+	agents[1].crash()
+	eventually(t, agents[2].says(1, "status", "no majority without n1 and n2"))
+	for _, a := range agents[3:] {
+		a.start()
+		a.succeed("join", addrs[2])
+	}
+	n4 := agents[3]
+	eventually(t, n4.says(1, "status", "critical", "no majority without n1 and n2", "heartbeat force-leave n1 n2"))
+	n4.obey()
+	eventually(t, n4.says(0, "status", "no problems"))
+}
