@@ -111,9 +111,10 @@ func measureRound(sys system, ids []string, column []rates) error {
 
 // compare prints our rates beside those of Redis and of an earlier release.
 func compare() error {
+	redisTargets := map[string]float64{batchOpens: 0.3, batchKeepalives: 2}
 	systems := []system{
 		{"heartbeat", func() (store, error) { return startAgents(*program) }, nil},
-		{"redis always", func() (store, error) { return startRedis(true) }, map[string]float64{batchOpens: 0.5, batchKeepalives: 2}},
+		{"redis always", func() (store, error) { return startRedis(true) }, redisTargets},
 		{"redis defaults", func() (store, error) { return startRedis(false) }, nil},
 	}
 	if *against != "" { // its opens have no target, because releases up to 0.12.0 acknowledge them from memory

@@ -7,6 +7,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -94,7 +95,7 @@ func releaseCost(binary string, n int, args ...string) (time.Duration, error) {
 	}
 	const ttl = 6 * time.Second
 	began := time.Now()
-	if err := a.open(uuids(n), ttl); err != nil {
+	if err := errors.Join(a.open(uuids(n), ttl), a.replicated()); err != nil {
 		return 0, err
 	}
 	if time.Since(began) > ttl {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -74,10 +75,15 @@ func startAgents(binary string) (a *agents, err error) {
 	if a.Group, err = rig.NewGroup(interrupted, "bench-sessions-"); err != nil {
 		return a, err
 	}
+	keyring := filepath.Join(a.Dir, "keyring")
+	if out, err := exec.CommandContext(interrupted, binary, "keygen", "--keyring", keyring).CombinedOutput(); err != nil {
+		return a, fmt.Errorf("cannot create a key: %w: %s", err, out)
+	}
 	for i := range 3 {
 		name := fmt.Sprint("n", i+1)
 		api := "unix:" + filepath.Join(a.Dir, name+".sock")
 		err := a.Start(name, binary, "agent", "--name", name, "--bind", fmt.Sprint("127.35.7.", i+1), "--api", api,
+			"--keyring", keyring,
 			"--join", "127.35.7.1", "--join", "127.35.7.2", "--data-dir", filepath.Join(a.Dir, name), "--set", "sessions.max=1048576")
 		if err != nil {
 			return a, err
