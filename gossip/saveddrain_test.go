@@ -53,7 +53,7 @@ func TestDeregistrationOutlivesItsWitnesses(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(3 * time.Second)
-		r.stop(2)
+		r.crash(2) // a node that has missed a leave would drop its copy by itself
 		for range 2 {
 			time.Sleep(150 * time.Second)
 			r.stop(0, 1)
