@@ -19,7 +19,7 @@ var (
 
 // RunOptions identify a run of a scheduled job.
 type RunOptions struct {
-	// ID names the run, in up to 128 bytes. The voters remember the last 33 names of each lead. A name that is an
+	// ID names the run, in up to 128 bytes. The voters never repeat a name of the same lead. A name that is an
 	// RFC 3339 time is refused before that time, and when it is older than all remembered times.
 	ID string
 	// Keep applies to a run without an ID: it covers all campaigns that began until Keep after its end.

@@ -4478,9 +4478,9 @@ components:
           description: Report a problem if the next run does not start within this time.
           type: string
         run:
-          description: Names the run, in up to 128 bytes. The voters remember the last 33 names of each lead. An
-            RFC 3339 time is refused before that time (409 `lead-run-too-early`), and when it is older than all
-            remembered times (410 `lead-run-too-old`).
+          description: Names the run, in up to 128 bytes. The voters never repeat a name of the same lead. An RFC
+            3339 time is refused before that time (409 `lead-run-too-early`), and when it is older than all remembered
+            times (410 `lead-run-too-old`).
           type: string
         term:
           description: The leader's fencing token. With 0 nothing is written, and the response only has the covering

@@ -50,7 +50,7 @@ type StartRunRequest struct {
 	// Term is the leader's fencing token. With 0 nothing is written: the response only has the run that covers this
 	// invocation, if any.
 	Term uint64 `json:"term,omitempty"`
-	// Run names the run, in up to 128 bytes. The voters remember the last 33 names of each lead. A name that is an
+	// Run names the run, in up to 128 bytes. The voters never repeat a name of the same lead. A name that is an
 	// RFC 3339 time is refused before that time, and when it is older than all remembered times.
 	Run string `json:"run,omitempty"`
 	// Keep applies to an unnamed run: it covers all invocations that began until Keep after its end, or after the end

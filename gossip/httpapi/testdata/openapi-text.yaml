@@ -543,7 +543,7 @@ fields:
     overdue: The next run should have started by now.
   StartRunRequest:
     term: The leader's fencing token. With 0 nothing is written, and the response only has the covering run.
-    run: Names the run, in up to 128 bytes. The voters remember the last 33 names of each lead. An RFC 3339 time is
+    run: Names the run, in up to 128 bytes. The voters never repeat a name of the same lead. An RFC 3339 time is
       refused before that time (409 `lead-run-too-early`), and when it is older than all remembered times (410
       `lead-run-too-old`).
     keep: An unnamed run covers all invocations that began until this long after its end.
