@@ -20,7 +20,7 @@ import (
 // no file and leaves the configured ports alone, so it can run beside that agent.
 // The error is a *config.Error with all problems.
 func Check(s *config.Settings) (services.Files, error) {
-	_, keyringErr := loadKeyring(context.Background(), s)
+	keyringErr := checkKeyring(context.Background(), s)
 	_, apiErr := loadSecrets(s)
 	files, servicesErr := services.Read(s)
 	return files, config.Join(keyringErr, apiErr, servicesErr, missingServicesDir(s, files), checkDataDir(s),

@@ -34,14 +34,31 @@ func openKeyring(ctx context.Context, s *config.Settings) (*gossip.Keyring, erro
 	}
 	// Another agent of this user may have been first.
 	if err != nil && isMissing(s.KeyringPath) {
-		return nil, s.Blame("encryption.keyring", fmt.Errorf("cannot save a new key as %s: %w; set data_dir to a "+
-			"directory that user %d may write to, or give a keyring with --keyring", s.KeyringPath, err, os.Geteuid()))
+		return nil, newKeyError(s, err)
 	}
 	ring, err := gossip.LoadKeyring(s.KeyringPath)
 	if err != nil {
 		return nil, s.Blame("encryption.keyring", err)
 	}
 	return ring, nil
+}
+
+func newKeyError(s *config.Settings, err error) error {
+	return s.Blame("encryption.keyring", fmt.Errorf("cannot save a new key as %s: %w; set data_dir to a "+
+		"directory that user %d may write to, or give a keyring with --keyring", s.KeyringPath, err, os.Geteuid()))
+}
+
+// checkKeyring reports why openKeyring would fail. With a data_dir, the check of that covers the place of a new key.
+func checkKeyring(ctx context.Context, s *config.Settings) error {
+	ring, err := loadKeyring(ctx, s)
+	generates := ring == nil && err == nil && s.OwnKeyring
+	if !generates || s.DataDir != "" {
+		return err
+	}
+	if err := probeDataDir(filepath.Dir(s.KeyringPath)); err != nil {
+		return newKeyError(s, err)
+	}
+	return nil
 }
 
 // loadKeyring returns nil if encryption is off, or if the agent's start will generate the key.
