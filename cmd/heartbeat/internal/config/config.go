@@ -35,6 +35,8 @@ type Settings struct {
 	KeyringPath string
 	// OwnKeyring says that no setting names KeyringPath, so the founder of a cluster generates the file.
 	OwnKeyring bool
+	// SharedKeyringPath is set with OwnKeyring. It is the default keyring of this user's agents without a data_dir.
+	SharedKeyringPath string
 	// API is the local HTTP API.
 	API API
 	// DNS is the name server for services and members.

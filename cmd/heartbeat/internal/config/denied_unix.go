@@ -19,6 +19,9 @@ import (
 // isWritable is also false on a read-only file system.
 func isWritable(path string) bool { return unix.Access(path, unix.W_OK) == nil }
 
+// isOwn reports whether a file belongs to the user of this process.
+func isOwn(info fs.FileInfo) bool { return int(info.Sys().(*syscall.Stat_t).Uid) == os.Geteuid() }
+
 // explainDenied adds to an error about a file that this process may not use
 // whose file it is and whose it must be. Services run as a user of their own, and
 // their files are often made by root.

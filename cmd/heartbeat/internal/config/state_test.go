@@ -70,6 +70,9 @@ func TestSeedsFileWithASpace(t *testing.T) {
 		"list":     {File: write(t, "cluster:\n  seeds:\n    - file:/etc/my cluster/the seeds\n    - 10.0.0.1\n")},
 		"mapping":  {File: write(t, "cluster:\n  seeds:\n    - file: /etc/my cluster/the seeds\n    - 10.0.0.1\n")},
 		"text":     {File: write(t, "cluster:\n  seeds: file:/etc/my cluster/the seeds, 10.0.0.1\n")},
+		"lines":    {File: write(t, "cluster:\n  seeds: |\n    file:/etc/my cluster/the seeds\n    10.0.0.1\n")},
+		"CRLF":     {Env: []string{"HEARTBEAT_CLUSTER_SEEDS=file:/etc/my cluster/the seeds\r\n10.0.0.1"}},
+		"with ;":   {Env: []string{"HEARTBEAT_CLUSTER_SEEDS=file:/etc/my cluster/the seeds; 10.0.0.1"}},
 		"variable": {Env: []string{"HEARTBEAT_CLUSTER_SEEDS=file:/etc/my cluster/the seeds,10.0.0.1"}},
 	} {
 		s, err := Resolve(src)
@@ -78,5 +81,22 @@ func TestSeedsFileWithASpace(t *testing.T) {
 		} else if !slices.Equal(s.Seeds, want) {
 			t.Errorf("%s: the seeds are %q", name, s.Seeds)
 		}
+	}
+}
+
+// Going on in another directory would lose the node's state and its key.
+func TestReadOnlyStateIsNotPassedOver(t *testing.T) {
+	own := t.TempDir()
+	if os.Geteuid() == 0 {
+		own = "/proc/self" // root can write to any other directory of its own
+	} else if err := os.Chmod(own, 0o500); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(own); err != nil || isWritable(own) {
+		t.Skipf("no read-only directory: %v, %v", info, err)
+	}
+	dir, writable := findStateDir(Sources{Env: []string{"XDG_STATE_HOME=" + own, "HOME=" + t.TempDir()}})
+	if want := filepath.Join(own, "heartbeat"); dir != want || writable {
+		t.Errorf("the state is in %s (writable: %t), want the read-only %s", dir, writable, want)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 )
 
@@ -149,4 +150,31 @@ func TestReplacedKeyringIsReported(t *testing.T) {
 	}
 	eventually(t, a.reports("keyring_changed"))
 	eventually(t, a.prints(ring+" differs from the keys in use", "reload"))
+}
+
+func TestSecondAgentIsToldWhichKeyToUse(t *testing.T) {
+	t.Parallel()
+	for firsts, want := range map[string]string{"": sharedKeyring(t), "none": "none", keyring(t): "KEYRING_OF_FIRST_AGENT"} {
+		first := newAgent(t, "first", "ENCRYPTION_KEYRING="+firsts)
+		first.start()
+		// This agent has a key of its own, as after any start with a data_dir beyond loopback.
+		second := newAgent(t, "second", "API_ADDRESS="+first.api)
+		if err := os.Rename(keyring(t), filepath.Join(second.home, config.OwnKeyringName)); err != nil {
+			t.Fatal(err)
+		}
+		wantIn(t, second.fails(), " --keyring "+want+" ")
+	}
+}
+
+func TestConfigCheckKnowsThatTheKeyCannotBeSaved(t *testing.T) {
+	t.Parallel()
+	state := t.TempDir()
+	if err := os.WriteFile(filepath.Join(state, "heartbeat"), nil, 0o700); err != nil { // even root cannot save below it
+		t.Fatal(err)
+	}
+	a := newAgent(t, "n1", "DATA_DIR=none")
+	a.env = append(a.env, "XDG_STATE_HOME="+state)
+	if _, errs, status := heartbeat(t, a.env, "config", "check", os.DevNull); status != 2 {
+		t.Errorf("config check exits with %d: %s", status, errs)
+	}
 }
