@@ -169,7 +169,7 @@ func TestSecondAgentIsToldWhichKeyToUse(t *testing.T) {
 func TestConfigCheckKnowsThatTheKeyCannotBeSaved(t *testing.T) {
 	t.Parallel()
 	state := t.TempDir()
-	if err := os.WriteFile(filepath.Join(state, "heartbeat"), nil, 0o700); err != nil { // even root cannot save below it
+	if err := os.Symlink("unmounted/state", filepath.Join(state, "heartbeat")); err != nil { // even root cannot save there
 		t.Fatal(err)
 	}
 	a := newAgent(t, "n1", "DATA_DIR=none")
@@ -177,4 +177,5 @@ func TestConfigCheckKnowsThatTheKeyCannotBeSaved(t *testing.T) {
 	if _, errs, status := heartbeat(t, a.env, "config", "check", os.DevNull); status != 2 {
 		t.Errorf("config check exits with %d: %s", status, errs)
 	}
+	wantIn(t, a.fails(), "cannot save a new key")
 }
