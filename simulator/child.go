@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/simulator/engine"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/virtual"
@@ -30,9 +31,10 @@ type job struct {
 
 // news is a line that a child writes: how far it is, or its end.
 type news struct {
-	Passed float64           `json:"passed_s,omitempty"`
-	Result *oracle.RunResult `json:"result,omitempty"`
-	Error  string            `json:"error,omitempty"`
+	Forming string            `json:"forming,omitempty"`
+	Passed  float64           `json:"passed_s,omitempty"`
+	Result  *oracle.RunResult `json:"result,omitempty"`
+	Error   string            `json:"error,omitempty"`
 }
 
 // Child is the other side of Options.Child: it reads a job from in, plays it
@@ -44,7 +46,7 @@ func Child(ctx context.Context, in io.Reader, out io.Writer) error {
 		return fmt.Errorf("read the job: %w", err)
 	}
 	enc := json.NewEncoder(out)
-	result, err := playJob(ctx, j, func(at time.Duration) {
+	result, err := playJob(ctx, j, stageWriter{out}, func(at time.Duration) {
 		_ = enc.Encode(news{Passed: at.Seconds()}) // a dead parent shows at the end
 	})
 	end := news{Result: &result}
@@ -57,12 +59,18 @@ func Child(ctx context.Context, in io.Reader, out io.Writer) error {
 	return nil
 }
 
-func playJob(ctx context.Context, j job, passed func(time.Duration)) (oracle.RunResult, error) {
+// stageWriter writes news.Forming. It avoids encoding/json, whose first use draws from the run's seed.
+type stageWriter struct{ out io.Writer }
+
+// Forming implements engine.FormationObserver.
+func (w stageWriter) Forming(stage string) { _, _ = fmt.Fprintf(w.out, "{\"forming\":%q}\n", stage) }
+
+func playJob(ctx context.Context, j job, formation engine.FormationObserver, passed func(time.Duration)) (oracle.RunResult, error) {
 	e, err := Parse(j.Name, []byte(j.Source), j.Set...)
 	if err != nil {
 		return oracle.RunResult{}, err
 	}
-	return playSeed(ctx, &virtual.Engine{}, e.withExtra(j.Extra), j, passed)
+	return playSeed(ctx, &virtual.Engine{Formation: formation}, e.withExtra(j.Extra), j, passed)
 }
 
 // hugeCluster is the size from which one run needs most of a machine's memory. Seeds then take turns.
@@ -84,7 +92,7 @@ func runtimeEnv(c scenario.Cluster) (env []string) {
 }
 
 // spawn plays one seed in a child process.
-func spawn(ctx context.Context, command, env []string, j job, passed func(time.Duration)) (oracle.RunResult, error) {
+func spawn(ctx context.Context, command, env []string, j job, progress seedProgress) (oracle.RunResult, error) {
 	var none oracle.RunResult
 	input, err := json.Marshal(j)
 	if err != nil {
@@ -102,7 +110,7 @@ func spawn(ctx context.Context, command, env []string, j job, passed func(time.D
 	if err := cmd.Start(); err != nil {
 		return none, fmt.Errorf("seed %d: cannot start its process: %w", j.Seed, err)
 	}
-	result, readErr := listen(out, passed)
+	result, readErr := listen(out, progress)
 	_, _ = io.Copy(io.Discard, out)
 	waitErr := cmd.Wait()
 	switch {
@@ -119,7 +127,7 @@ func spawn(ctx context.Context, command, env []string, j job, passed func(time.D
 // maxNews bounds one line of a child: a result of a large run.
 const maxNews = 256 << 20
 
-func listen(out io.Reader, passed func(time.Duration)) (*oracle.RunResult, error) {
+func listen(out io.Reader, progress seedProgress) (*oracle.RunResult, error) {
 	lines := bufio.NewScanner(out)
 	lines.Buffer(make([]byte, 64<<10), maxNews)
 	for lines.Scan() {
@@ -132,8 +140,10 @@ func listen(out io.Reader, passed func(time.Duration)) (*oracle.RunResult, error
 			return nil, errors.New(n.Error)
 		case n.Result != nil:
 			return n.Result, nil
-		case passed != nil:
-			passed(time.Duration(n.Passed * float64(time.Second)))
+		case n.Forming != "":
+			progress.forming(n.Forming)
+		default:
+			progress.passed(time.Duration(n.Passed * float64(time.Second)))
 		}
 	}
 	if err := lines.Err(); err != nil {

@@ -176,6 +176,10 @@ func runExtra(ctx context.Context, x extra, exps []*Experiment, done []result.Ar
 // extraProgress counts extra runs, but keeps their verdicts out of the scenario's tally.
 type extraProgress struct{ Progress }
 
+func (p extraProgress) Forming(seed uint64, stage string) {
+	seedProgress{p.Progress, seed}.forming(stage)
+}
+
 func (p extraProgress) Finished(run *oracle.RunResult) {
 	p.Progress.Finished(&oracle.RunResult{Seed: run.Seed, BrokenOff: run.BrokenOff})
 }

@@ -73,7 +73,8 @@ func (o Options) seedsOf(e *Experiment) scenario.Seeds {
 }
 
 // Progress is told how runs go. Its methods may be called from several
-// goroutines at once.
+// goroutines at once. If it also has a method Forming(seed uint64, stage string), runs in child processes report the
+// formation of their clusters to that.
 type Progress interface {
 	// Started begins a seed's run, which will last until end in virtual time.
 	Started(seed uint64, end time.Duration)
@@ -262,16 +263,32 @@ func runSeed(ctx context.Context, e *Experiment, seed uint64, opts Options) (ora
 	if opts.TraceDir != "" {
 		j.Trace = filepath.Join(opts.TraceDir, TraceName(seed))
 	}
-	passed := func(time.Duration) {}
 	if p := opts.Progress; p != nil {
 		p.Started(seed, e.Scenario.End())
-		passed = func(at time.Duration) { p.Passed(seed, at) }
 	}
-	run, err := play(ctx, e, j, opts, passed)
+	run, err := play(ctx, e, j, opts, seedProgress{opts.Progress, seed})
 	if err == nil && opts.Progress != nil {
 		opts.Progress.Finished(&run)
 	}
 	return run, err
+}
+
+// seedProgress passes one run's progress on, if to is set.
+type seedProgress struct {
+	to   Progress
+	seed uint64
+}
+
+func (p seedProgress) forming(stage string) {
+	if to, ok := p.to.(interface{ Forming(uint64, string) }); ok {
+		to.Forming(p.seed, stage)
+	}
+}
+
+func (p seedProgress) passed(at time.Duration) {
+	if p.to != nil {
+		p.to.Passed(p.seed, at)
+	}
 }
 
 // TraceSuffix is what the names of traces end with.
@@ -280,12 +297,12 @@ const TraceSuffix = ".trace.jsonl"
 // TraceName is the file name of a seed's trace.
 func TraceName(seed uint64) string { return fmt.Sprintf("seed-%d%s", seed, TraceSuffix) }
 
-func play(ctx context.Context, e *Experiment, j job, opts Options, passed func(time.Duration)) (oracle.RunResult, error) {
+func play(ctx context.Context, e *Experiment, j job, opts Options, progress seedProgress) (oracle.RunResult, error) {
 	if opts.replays() {
-		return spawn(ctx, []string{opts.Replayer, "child"}, replay.Env(j.Seed), j, passed)
+		return spawn(ctx, []string{opts.Replayer, "child"}, replay.Env(j.Seed), j, progress)
 	}
 	if len(opts.Child) > 0 && !opts.Engine.RealTime() {
-		return spawn(ctx, opts.Child, runtimeEnv(e.Scenario.Cluster), j, passed)
+		return spawn(ctx, opts.Child, runtimeEnv(e.Scenario.Cluster), j, progress)
 	}
-	return playSeed(ctx, opts.Engine, e, j, passed)
+	return playSeed(ctx, opts.Engine, e, j, progress.passed)
 }

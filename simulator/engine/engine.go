@@ -106,6 +106,12 @@ type SignalRecorder interface {
 	SentByType(bytes map[string]uint64)
 }
 
+// FormationObserver follows a run before time 0, which takes minutes in a large cluster.
+type FormationObserver interface {
+	// Forming reports a new stage, such as "412 of 1000 nodes started".
+	Forming(stage string)
+}
+
 // TellOptIn passes a node's opt-in event to a recorder that wants its kind.
 func TellOptIn(rec Recorder, at time.Duration, observer int, kind, peer string, fields map[string]string) {
 	if links, ok := rec.(LinkRecorder); ok && kind == gossip.EventLink {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,15 +21,22 @@ const (
 	redraw = 100 * time.Millisecond
 )
 
+// repeatEvery is how often a Progress without news checks whether a line is due.
+const repeatEvery = time.Second
+
 // Progress tells how runs go while they go: by one line that changes on a
-// terminal, otherwise by a line now and then. It is told by events only and
-// starts no goroutine. It is safe for concurrent use.
+// terminal, otherwise by a line now and then. One step of a large run can take minutes, so a timer repeats the line
+// until the runs have finished or Close is called. It is safe for concurrent use.
 type Progress struct {
 	mu    sync.Mutex
 	out   io.Writer
 	width func() int // of the terminal, in cells; nil when out is none
 	began time.Time  // guarded by mu; when time first passed in a run: before that, real nodes start and join
 	last  time.Time  // guarded by mu; of the last line
+
+	created time.Time
+	repeat  *time.Timer       // guarded by mu; nil unless the line is to be repeated
+	forming map[uint64]string // guarded by mu; the stages of the runs that are before time 0
 
 	runs  int
 	end   time.Duration            // of a run
@@ -49,6 +58,7 @@ type tally struct {
 func NewProgress(out io.Writer, runs int, end time.Duration, width func() int) *Progress {
 	return &Progress{
 		out: out, width: width, last: time.Now(), runs: runs, end: end,
+		created: time.Now(), forming: map[uint64]string{},
 		under: map[uint64]time.Duration{}, ends: map[uint64]time.Duration{},
 	}
 }
@@ -62,6 +72,15 @@ func (p *Progress) Started(seed uint64, end time.Duration) {
 	p.show()
 }
 
+// Forming reports the stage of a run whose cluster is still forming.
+func (p *Progress) Forming(seed uint64, stage string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.forming[seed] = stage
+	p.show()
+	p.keepShowing()
+}
+
 // Passed tells how far a run is, in time since time 0.
 func (p *Progress) Passed(seed uint64, at time.Duration) {
 	p.mu.Lock()
@@ -69,8 +88,30 @@ func (p *Progress) Passed(seed uint64, at time.Duration) {
 	if at > 0 && p.began.IsZero() {
 		p.began = time.Now()
 	}
+	delete(p.forming, seed)
 	p.under[seed] = max(at, p.under[seed])
 	p.show()
+	p.keepShowing()
+}
+
+// keepShowing calls show periodically while runs are under way without news.
+func (p *Progress) keepShowing() {
+	p.stopShowing()
+	p.repeat = time.AfterFunc(repeatEvery, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.repeat != nil && len(p.under) > 0 {
+			p.show()
+			p.keepShowing()
+		}
+	})
+}
+
+func (p *Progress) stopShowing() {
+	if p.repeat != nil {
+		p.repeat.Stop()
+		p.repeat = nil
+	}
 }
 
 // Finished tells what a run came to.
@@ -79,6 +120,7 @@ func (p *Progress) Finished(run *oracle.RunResult) {
 	defer p.mu.Unlock()
 	delete(p.under, run.Seed)
 	delete(p.ends, run.Seed)
+	delete(p.forming, run.Seed)
 	p.sum.done++
 	if run.BrokenOff != "" {
 		p.sum.brokenOff++
@@ -99,6 +141,7 @@ func (p *Progress) Finished(run *oracle.RunResult) {
 func (p *Progress) Close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.stopShowing()
 	if p.width == nil {
 		return nil
 	}
@@ -137,6 +180,21 @@ func (p *Progress) figures() string {
 	return text
 }
 
+// formation describes the first run's stage while no run under way has reached time 0.
+func (p *Progress) formation(now time.Time) string {
+	if len(p.forming) == 0 {
+		return ""
+	}
+	stage := p.forming[slices.Min(slices.Collect(maps.Keys(p.forming)))]
+	if p.began.IsZero() {
+		return fmt.Sprintf("forming the cluster for %s, %s: ", now.Sub(p.created).Round(time.Second), stage)
+	}
+	if len(p.forming) < len(p.under) {
+		return ""
+	}
+	return fmt.Sprintf("forming the cluster, %s; ", stage)
+}
+
 // left says how far all runs are and, once that can be told, how much longer they
 // will take if they go on as before; empty at the beginning and at the end.
 func (p *Progress) left(now time.Time) string {
@@ -170,7 +228,7 @@ func (p *Progress) show() {
 		return
 	}
 	p.last = now
-	text := p.left(now) + p.figures()
+	text := p.formation(now) + p.left(now) + p.figures()
 	if p.width == nil {
 		_, _ = fmt.Fprintln(p.out, text)
 		return

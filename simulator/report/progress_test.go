@@ -99,3 +99,28 @@ func TestALongerRunIsNotDoneEarly(t *testing.T) {
 		t.Errorf("halfway through the first of two runs: %s", got)
 	}
 }
+
+func TestProgressShowsFormationWithoutNews(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		p := NewProgress(&out, 1, time.Minute, nil)
+		p.Started(1, time.Minute)
+		p.Forming(1, "412 of 1000 nodes started")
+		time.Sleep(7 * time.Second)
+		p.Forming(1, "warming up")
+		time.Sleep(5 * time.Second)
+		p.Passed(1, 30*time.Second)
+		time.Sleep(4 * time.Second)
+		if err := p.Close(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		want := `forming the cluster for 5s, 412 of 1000 nodes started: 0 of 1 run
+forming the cluster for 10s, warming up: 0 of 1 run
+50 %, about 3s left: 0 of 1 run
+`
+		if got := out.String(); got != want {
+			t.Errorf("got\n%swant\n%s", got, want)
+		}
+	})
+}

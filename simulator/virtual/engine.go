@@ -23,6 +23,8 @@ type Engine struct {
 	// Window, when not nil, lets people look at the one seed, which goes on after its
 	// end, until the context ends.
 	Window *Window
+	// Formation, if set, is called inside the bubble. It must not draw random numbers, as a map does.
+	Formation engine.FormationObserver
 }
 
 var _ engine.Engine = (*Engine)(nil)
@@ -53,6 +55,7 @@ func (e *Engine) Play(ctx context.Context, sc *scenario.Scenario, seed uint64, r
 	if err != nil {
 		return engine.Measures{}, err
 	}
+	s.formation = e.Formation
 	if e.Window != nil {
 		defer e.Window.EndWith(ctx)()
 	}
