@@ -336,7 +336,9 @@ func (n *Network) hand(d *delivery) {
 // deliver gives a packet to the node. It is called without the lock.
 func (e *Endpoint) deliver(d *delivery) {
 	if d.refusal {
-		(*e.refused.Load())(d.dst.addr)
+		if hook := e.refused.Load(); hook != nil {
+			(*hook)(d.dst.addr)
+		}
 		return
 	}
 	why := e.offer(&d.Packet)
@@ -419,6 +421,10 @@ func (e *Endpoint) close() {
 	e.down = true
 	close(e.done)
 	e.host.ep = nil
+	// The endpoint outlives its node for the counters. Its hooks would keep the whole node in memory.
+	e.inbound.Store(nil)
+	e.refused.Store(nil)
+	e.watchEnded.Store(nil)
 	if e.thawed != nil {
 		close(e.thawed)
 		e.thawed = nil

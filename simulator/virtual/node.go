@@ -185,8 +185,6 @@ func (n *node) alive() int {
 	return g.View().Count(membership.Alive)
 }
 
-func (n *node) seesAll(size int) bool { return n.alive() == size }
-
 // watch reports the node's events, from the given one on, until its life ends.
 func (n *node) watch(from uint64) {
 	n.mu.Lock()
@@ -243,6 +241,10 @@ func (n *node) take(leaving bool) (io.Closer, *life) {
 	defer n.mu.Unlock()
 	process := n.process
 	n.process, n.gossip = nil, nil
+	n.served = lifeAPI{}
+	if !n.restarts && !leaving { // otherwise the next life waits for its disk, or it still releases its leads
+		n.leads = leads{}
+	}
 	if process != nil {
 		n.cancel()
 		if n.endedByType == nil {
@@ -308,6 +310,11 @@ func (n *node) leave() {
 		}
 		endpoint.Kill()
 		_ = g.Close()
+		if !n.restarts {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			n.leads = leads{}
+		}
 	})
 }
 

@@ -38,6 +38,9 @@ func (l *Listener) Note(m membership.Member) {
 		if l.byAddr[old.addr] = rest; len(rest) == 0 {
 			delete(l.byAddr, old.addr)
 		}
+		if len(l.byName) == 0 { // a map keeps the size of the largest mass failure
+			l.byName, l.byAddr = nil, nil
+		}
 	}
 	if m.State == membership.Suspect && !m.Local {
 		if l.byName == nil {
