@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -22,6 +23,7 @@ func copyOfDir(t *testing.T, dir string) string {
 	t.Helper()
 	clone := t.TempDir()
 	noError(t, os.CopyFS(clone, os.DirFS(dir)))
+	noError(t, os.Chmod(filepath.Join(clone, config.OwnKeyringName), 0o600)) // CopyFS does not keep modes
 	return clone
 }
 

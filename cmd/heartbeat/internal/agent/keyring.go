@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
@@ -25,15 +26,16 @@ func openKeyring(ctx context.Context, s *config.Settings) (*gossip.Keyring, erro
 	if ring, err := loadKeyring(ctx, s); ring != nil || err != nil || !s.OwnKeyring {
 		return ring, err
 	}
-	key, err := gossip.GenerateKey(256)
-	if err == nil {
-		err = makeDir(filepath.Dir(s.KeyringPath))
+	if s.DataDir != "" {
+		if err := makeDir(s.DataDir); err != nil {
+			return nil, s.Blame("data_dir", dataDirError(s.DataDir, err))
+		}
 	}
-	if err == nil {
-		_, err = gossip.CreateKeyring(s.KeyringPath, key)
+	create := generateKeyring
+	if s.CopiesSharedKey {
+		create = func(path string) error { return copySharedKeyring(s.SharedKeyringPath, path) }
 	}
-	// Another agent of this user may have been first.
-	if err != nil && isMissing(s.KeyringPath) {
+	if err := create(s.KeyringPath); err != nil {
 		return nil, newKeyError(s, err)
 	}
 	ring, err := gossip.LoadKeyring(s.KeyringPath)
@@ -41,6 +43,36 @@ func openKeyring(ctx context.Context, s *config.Settings) (*gossip.Keyring, erro
 		return nil, s.Blame("encryption.keyring", err)
 	}
 	return ring, nil
+}
+
+// generateKeyring keeps a file that exists: another agent of this user may have been first.
+func generateKeyring(path string) error {
+	key, err := gossip.GenerateKey(256)
+	if err == nil {
+		err = makeDir(filepath.Dir(path))
+	}
+	if err == nil {
+		_, err = gossip.CreateKeyring(path, key)
+	}
+	if err != nil && isMissing(path) {
+		return err
+	}
+	return checkKeyringOwner(path)
+}
+
+func copySharedKeyring(shared, path string) error {
+	if err := generateKeyring(shared); err != nil {
+		return err
+	}
+	// A copy of a damaged file would outlast the repair of the original.
+	if _, err := gossip.LoadKeyring(shared); err != nil {
+		return err
+	}
+	data, err := os.ReadFile(shared)
+	if err != nil {
+		return err
+	}
+	return gossip.CreateFileAtomic(path, data, 0o600)
 }
 
 func newKeyError(s *config.Settings, err error) error {
@@ -68,7 +100,7 @@ func loadKeyring(ctx context.Context, s *config.Settings) (*gossip.Keyring, erro
 	}
 	ring, err := gossip.LoadKeyring(s.KeyringPath)
 	switch missing := errors.Is(err, fs.ErrNotExist); {
-	case missing && s.OwnKeyring:
+	case s.OwnKeyring && (missing || errors.Is(err, syscall.ENOTDIR)): // the check of data_dir reports the latter
 		err = checkFounder(ctx, s)
 	case missing:
 		err = fmt.Errorf("%w; copy the file from another node, or make the cluster's first one with heartbeat keygen --keyring FILE", err)
@@ -95,6 +127,10 @@ func checkFounder(ctx context.Context, s *config.Settings) error {
 		"the copy. If the cluster has no key, set encryption.keyring to none on every member, and upgrade its first host last"
 	if WasMember(s.DataDir) {
 		return fmt.Errorf("this node has no key, but has been a member of a cluster (data_dir %s): %s", s.DataDir, remedy)
+	}
+	// Whatever its seeds say, such an agent can only join this user's others, as in a trial of a seeds file.
+	if s.CopiesSharedKey && s.BindsLoopback() && !isMissing(s.SharedKeyringPath) {
+		return nil
 	}
 	for _, seed := range s.Seeds {
 		if !seedIsAt(ctx, seed, isOnThisHost) {

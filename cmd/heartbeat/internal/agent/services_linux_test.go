@@ -214,9 +214,7 @@ func TestServicesOfAClonedDataDir(t *testing.T) {
 				noError(t, os.Remove(filepath.Join(dir, snapshotName)))
 			}
 			if tt.copied {
-				files := os.DirFS(dir)
-				dir = t.TempDir()
-				noError(t, os.CopyFS(dir, files))
+				dir = copyOfDir(t, dir)
 			}
 			if !tt.sameAddress {
 				port = reservedPort(t)

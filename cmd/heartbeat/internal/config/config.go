@@ -36,7 +36,9 @@ type Settings struct {
 	// OwnKeyring says that no setting names KeyringPath, so the founder of a cluster generates the file.
 	OwnKeyring bool
 	// SharedKeyringPath is set with OwnKeyring. It is the default keyring of this user's agents without a data_dir.
+	// With CopiesSharedKey, a missing KeyringPath begins as a copy of it.
 	SharedKeyringPath string
+	CopiesSharedKey   bool
 	// API is the local HTTP API.
 	API API
 	// DNS is the name server for services and members.

@@ -15,19 +15,19 @@ func TestDefaultFiles(t *testing.T) {
 	for _, tc := range []struct {
 		settings, exists string
 		dataDir, keyring string
+		copied           bool
 	}{
-		{"", "", state, state + key},
-		{"data_dir= encryption.keyring=", "", state, state + key},
-		{"data_dir=None encryption.keyring=none", "", "", ""},
-		{"data_dir=none", "", "", state + key},
-		{"node.name=other", "", state + "/nodes/other", state + key},
-		{"node.name=former", "", state, state + key},
-		{"node.name=former", state + "/nodes/former", state + "/nodes/former", state + key},
-		{"data_dir=HOME/d", "", "HOME/d", "HOME/d" + key},
-		{"data_dir=HOME/d cluster.seeds=localhost,10.0.0.1", "", "HOME/d", "HOME/d" + key},
-		{"data_dir=HOME/d cluster.seeds=localhost,[::1]:7947", "", "HOME/d", state + key},
-		{"data_dir=HOME/d network.bind=127.0.0.2", "", "HOME/d", state + key},
-		{"data_dir=HOME/d network.bind=127.0.0.2", "HOME/d" + key, "HOME/d", "HOME/d" + key},
+		{"", "", state, state + key, true},
+		{"data_dir= encryption.keyring=", "", state, state + key, true},
+		{"data_dir=None encryption.keyring=none", "", "", "", false},
+		{"data_dir=none", "", "", state + "/" + SharedKeyringName, false},
+		{"node.name=other", "", state + "/nodes/other", state + "/nodes/other" + key, true},
+		{"node.name=former", "", state, state + key, true},
+		{"node.name=former", state + "/nodes/former", state + "/nodes/former", state + "/nodes/former" + key, true},
+		{"data_dir=HOME/d", "", "HOME/d", "HOME/d" + key, false},
+		{"data_dir=HOME/d cluster.seeds=localhost,10.0.0.1", "", "HOME/d", "HOME/d" + key, false},
+		{"data_dir=HOME/d cluster.seeds=localhost,[::1]:7947", "", "HOME/d", "HOME/d" + key, true},
+		{"data_dir=HOME/d network.bind=127.0.0.2", "", "HOME/d", "HOME/d" + key, true},
 	} {
 		home := t.TempDir()
 		expand := func(text string) string { return strings.ReplaceAll(text, "HOME", home) }
@@ -45,6 +45,9 @@ func TestDefaultFiles(t *testing.T) {
 		}
 		if s.DataDir != expand(tc.dataDir) || s.KeyringPath != expand(tc.keyring) {
 			t.Errorf("%q: data_dir is %q and the keyring %q; want %q and %q", tc.settings, s.DataDir, s.KeyringPath, tc.dataDir, tc.keyring)
+		}
+		if s.CopiesSharedKey != tc.copied {
+			t.Errorf("%q: the shared key is copied: %t", tc.settings, s.CopiesSharedKey)
 		}
 	}
 }

@@ -54,6 +54,22 @@ func TestFirstUseNeedsNoKey(t *testing.T) {
 	}
 }
 
+func TestRotationLeavesTheUsersOtherClustersAlone(t *testing.T) {
+	t.Parallel()
+	agents := startCluster(t, 2, "DATA_DIR=")
+	trial := newAgent(t, "trial", "DATA_DIR=")
+	trial.start()
+	if out, status := trial.command("keys", "rotate"); status != 0 {
+		t.Fatal(out)
+	}
+	if err := agents[1].stop(); err != nil {
+		t.Fatal(err)
+	}
+	agents[1].start()
+	eventually(t, agents[0].sees(2, 0, 0))
+	eventually(t, agents[0].reports())
+}
+
 func TestStrangerIsKeptOut(t *testing.T) {
 	t.Parallel()
 	mine := newAgent(t, "mine")
@@ -101,6 +117,10 @@ func TestMemberOfAClusterNeedsItsKey(t *testing.T) {
 			}
 		}
 	}
+
+	sharedKeyring(t) // as a trial on this host leaves it
+	wantIn(t, newAgent(t, "n1", "DATA_DIR="+former.home).fails(), "has no key")
+	wantIn(t, newAgent(t, "n3", "DATA_DIR=", "NETWORK_BIND=0.0.0.0", "CLUSTER_SEEDS=192.0.2.1").fails(), "has no key")
 }
 
 func TestChangesSurviveARestartByDefault(t *testing.T) {

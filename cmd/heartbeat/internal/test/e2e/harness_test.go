@@ -89,13 +89,14 @@ func writeExecutable(path string, data []byte) error {
 
 // agent is one running `heartbeat agent`.
 type agent struct {
-	t      *testing.T
-	name   string
-	home   string
-	api    string
-	env    []string
-	client *httpapi.Client
-	binary string // program, but for tests with several versions
+	t        *testing.T
+	name     string
+	home     string
+	api      string
+	env      []string
+	client   *httpapi.Client
+	binary   string // program, but for tests with several versions
+	givenKey bool
 
 	cmd  *exec.Cmd
 	done chan struct{}
@@ -160,7 +161,7 @@ func newAgent(t *testing.T, name string, env ...string) *agent {
 // sharedKeyring returns the file with the key that the test's agents have by default.
 func sharedKeyring(t *testing.T) string {
 	t.Helper()
-	path := filepath.Join(envtest.StateHome(t), "heartbeat", config.OwnKeyringName)
+	path := filepath.Join(envtest.StateHome(t), "heartbeat", config.SharedKeyringName)
 	key, err := gossip.GenerateKey(256)
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(path), 0o700)
@@ -179,7 +180,9 @@ func (a *agent) run(args ...string) {
 	a.t.Helper()
 	a.cmd = exec.Command(a.binary, append([]string{"agent"}, args...)...)
 	a.cmd.Env = a.env
-	if a.binary != program { // an earlier release or another host, which the operator gives the key; a.env overrides it
+	// The operator gives the key to an earlier release or another host, and an upgrade keeps that. a.env overrides it.
+	a.givenKey = a.givenKey || a.binary != program
+	if a.givenKey {
 		a.cmd.Env = append([]string{"HEARTBEAT_ENCRYPTION_KEYRING=" + sharedKeyring(a.t)}, a.env...)
 	}
 	a.cmd.Stdout, a.cmd.Stderr = a, a
