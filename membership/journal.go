@@ -90,6 +90,17 @@ func (s *slot) entry(epoch time.Time) Entry {
 	}
 }
 
+// sawFailure reports whether this node saw the member's latest failure itself. One that it knows from a record may have
+// begun before the process that the record names.
+func (j *journal) sawFailure(name string) bool {
+	for _, e := range slices.Backward(j.about[name]) {
+		if s := e.Value.(*slot); changes[s.kind] == ChangeFailed {
+			return s.via != SourceMemory
+		}
+	}
+	return false
+}
+
 // FailureEvidence returns [Entry.Evidence] of the member's latest failure, or "" if the journal no longer has that.
 // Unlike [Core.Journal], it formats and copies nothing.
 func (c *Core) FailureEvidence(name string) string {

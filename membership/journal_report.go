@@ -38,11 +38,13 @@ const (
 	EntryAccepted    // its host accepted a connection from By and the process did not reply: it is stalled
 	EntryUnreachable // the witnesses and this node get no answer from it; the verdict waits for its timeout
 	EntryReachable   // it was unreachable, and has answered or refuted
+	EntryRestarted   // it is a new process, although it has neither left nor failed
+	EntryMoved       // it has returned at another address
 )
 
 var entryNames = []string{"", "joined", "updated", "accused", "refuted", "lapsed", "failed", "left", "forced-out",
 	"removed", "condition", "conflict", "testified", "abstained", "answered", "verdict", "overturned", "held-back", "heard", "healed", "probation", "stalled", "unreliable", "accepted",
-	"unreachable", "reachable"}
+	"unreachable", "reachable", "restarted", "moved"}
 
 // String returns the kind as one word, such as "joined" or "forced-out".
 func (k EntryKind) String() string { return nameOf(entryNames, k) }

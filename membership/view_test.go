@@ -137,7 +137,7 @@ func TestTextForms(t *testing.T) {
 		func(i int) (encoding.TextMarshaler, encoding.TextUnmarshaler) { return ChangeKind(i), new(ChangeKind) })
 	check("joined updated accused refuted lapsed failed left forced-out removed condition conflict "+
 		"testified abstained answered verdict overturned held-back heard healed probation stalled unreliable accepted "+
-		"unreachable reachable", 25,
+		"unreachable reachable restarted moved", 27,
 		func(i int) (encoding.TextMarshaler, encoding.TextUnmarshaler) { return EntryKind(i), new(EntryKind) })
 	check("inbound outbound engine operator memory rule", 6,
 		func(i int) (encoding.TextMarshaler, encoding.TextUnmarshaler) { return Source(i), new(Source) })

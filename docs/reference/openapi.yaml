@@ -1745,12 +1745,18 @@ paths:
   /v1/why/{name}:
     get:
       description: The node knows its own probes and the reports that it received, but not which other witnesses
-        abstained. A name that is neither known nor in the journal gives 404 `no-such-member`.
+        abstained. A name that is neither known nor in the journal gives 404 `no-such-member`. The node probes a
+        member that is not alive, which takes up to 2 s.
       operationId: getWhyByName
       parameters:
       - in: path
         name: name
         required: true
+        schema:
+          type: string
+      - description: With `false`, the node sends no probe and responds at once, without `present`.
+        in: query
+        name: probe
         schema:
           type: string
       responses:
@@ -3514,6 +3520,28 @@ components:
       - pending
       - releases
       type: object
+    Present:
+      properties:
+        advice:
+          description: What to do, for people.
+          type: string
+        at:
+          description: When the probe ended. Its result is reused for 2 s.
+          format: date-time
+          type: string
+        finding:
+          description: What was found, for people.
+          type: string
+        result:
+          description: One of `answers`, `answers_tcp`, `relayed`, `only_sends`, `replaced`, `stalled`, `stopped`
+            and `silent`.
+          type: string
+      required:
+      - at
+      - result
+      - finding
+      - advice
+      type: object
     Problem:
       properties:
         detail:
@@ -4895,6 +4923,11 @@ components:
         node:
           description: The node that responded.
           type: string
+        present:
+          allOf:
+          - $ref: '#/components/schemas/Present'
+          description: The result of a probe for this request. Absent if the member is alive, or the node could
+            not probe it.
         rules:
           allOf:
           - $ref: '#/components/schemas/Rules'

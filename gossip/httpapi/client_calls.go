@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"time"
@@ -78,8 +79,20 @@ func (c *Client) History(ctx context.Context, last time.Duration) (*History, err
 }
 
 // Why explains a member's state. If neither the view nor the journal has the name, the error matches ErrNoSuchMember.
+// The node probes a member that is not alive, which takes up to 2 s.
 func (c *Client) Why(ctx context.Context, name string) (*Why, error) {
-	return fetch[Why](ctx, c, c.timeout, http.MethodGet, "/v1/why/"+pathSegment(name), nil, nil)
+	return fetch[Why](ctx, c, c.timeout+whyProbeTime, http.MethodGet, "/v1/why/"+pathSegment(name), nil, nil)
+}
+
+const whyProbeTime = 2 * time.Second
+
+// Story is Why without the probe.
+func (c *Client) Story(ctx context.Context, name string) (*Why, error) {
+	why, err := fetch[Why](ctx, c, c.timeout, http.MethodGet, "/v1/why/"+pathSegment(name), url.Values{"probe": {"false"}}, nil)
+	if refusal, ok := errors.AsType[*APIError](err); ok && refusal.Type == ProblemBadRequest {
+		return c.Why(ctx, name) // 0.12.0 has no such parameter, and never probes
+	}
+	return why, err
 }
 
 // Partitions has the node ask all members for their view digests, and groups them by view.

@@ -34,7 +34,7 @@ func (s *Server) membershipAPI() capability {
 		get[Detector]("/v1/detector", accessRead, s.getDetector),
 		get[Journal]("/v1/journal", accessRead, s.getJournal, "member"),
 		get[History]("/v1/history", accessRead, s.getHistory, "for"),
-		get[Why]("/v1/why/{name}", accessRead, s.getWhy),
+		get[Why]("/v1/why/{name}", accessRead, s.getWhy, "probe"),
 		get[Partitions]("/v1/partitions", accessRead, s.getPartitions),
 		post[JoinRequest, JoinAnswer]("/v1/join", accessAdmin, s.postJoin),
 		post[struct{}, LeaveAnswer]("/v1/leave", accessAdmin, s.postLeave),

@@ -172,9 +172,13 @@ func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
 	if monitor, err := componentOf[*links.Monitor](s, FeatureLinks); err == nil {
 		incidents := monitor.Incidents(ctx, survey.HasHints, survey.Silent)
 		if survey.HasHints && len(incidents) == 0 { // the tests have replaced the evidence that the members reported
+			untested := len(survey.Silent)
 			survey, err = reporter.Survey(ctx)
 			if err != nil {
 				return err
+			}
+			if len(survey.Silent) < untested { // a member that responds only now may be the faulty one
+				incidents = monitor.Incidents(ctx, true, survey.Silent)
 			}
 		}
 		dateLinkIncidents(incidents, monitor.Present())

@@ -299,7 +299,7 @@ func TestStoriesOfAnyJournal(t *testing.T) {
 		var entries []membership.Entry
 		for i := range rnd.IntN(12) {
 			entries = append(entries, membership.Entry{
-				At: t0.Add(time.Duration(i) * time.Second), Kind: membership.EntryKind(1 + rnd.IntN(int(membership.EntryReachable))),
+				At: t0.Add(time.Duration(i) * time.Second), Kind: membership.EntryKind(1 + rnd.IntN(int(membership.EntryMoved))),
 				Incarnation: uint32(rnd.IntN(4)), By: []string{"", "n1", "n2"}[rnd.IntN(3)], Via: membership.Source(1 + rnd.IntN(6)),
 			})
 		}

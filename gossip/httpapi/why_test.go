@@ -46,7 +46,7 @@ func TestWhyOfARealCrash(t *testing.T) {
 			t.Fatal(err)
 		}
 		accused = accused || m.Member.State == "suspect" && len(m.Member.AccusedBy) > 0
-		if why, err = c.Why(t.Context(), "n5"); err != nil {
+		if why, err = c.Story(t.Context(), "n5"); err != nil {
 			t.Fatal(err)
 		}
 		return why.Member.State == "failed"

@@ -20,6 +20,8 @@ type Why struct {
 	Story []string `json:"story"`
 	// Steps tell the member's latest episode, oldest first. Releases up to 0.10.0 have none.
 	Steps []Step `json:"steps,omitempty"`
+	// Present is the result of a probe for this request. It is absent if the member is alive, or the node cannot probe.
+	Present *Present `json:"present,omitempty"`
 	// Case is the latest accusation and what came of it; absent when the
 	// journal has none.
 	Case *Case `json:"case,omitempty"`
@@ -28,6 +30,16 @@ type Why struct {
 	Rules *Rules `json:"rules,omitempty"`
 	// Evidence are the entries of the journal about it, oldest first.
 	Evidence []JournalEntry `json:"evidence"`
+}
+
+// Present is what a probe has found at the address of a member that is not alive.
+type Present struct {
+	At time.Time `json:"at"`
+	// Result is answers, answers_tcp, relayed, only_sends, replaced, stalled, stopped or silent.
+	Result string `json:"result"`
+	// Finding and Advice are one line each, for people.
+	Finding string `json:"finding"`
+	Advice  string `json:"advice"`
 }
 
 // Step is a turn of events in a member's story.

@@ -27,7 +27,7 @@ func TestBriefOutagesNameTheirHost(t *testing.T) {
 		{"long after the last outage", "0%", "timeline: [{at: 0s, for: 100s, flap: {down: 4s, up: 6s}, " + isolate + "}]", 410 * time.Second, nil},
 		{"after brief pauses of two others", "0%", "timeline: [{at: 0s, for: 5m, flap: {down: 4s, up: 6s}, " + isolate + "}, " +
 			"{at: 15s, for: 3s, pause: n2}, {at: 25s, for: 3s, pause: n3}]", 158 * time.Second, []string{"n5"}},
-		{"outages that end in verdicts", "0%", "timeline: [{at: 0s, for: 15s, every: 70s, times: 3, " + isolate + "}]", 250 * time.Second, nil},
+		{"outages that end in verdicts", "0%", "timeline: [{at: 0s, for: 15s, every: 70s, times: 3, " + isolate + "}]", 250 * time.Second, []string{"n5"}},
 		{"one outage", "0%", "timeline: [{at: 0s, for: 4s, " + isolate + "}]", 20 * time.Second, nil},
 		{"loss everywhere", "35%", "", 2 * time.Minute, nil},
 	} {

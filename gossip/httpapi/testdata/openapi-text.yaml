@@ -18,6 +18,7 @@ routes:
     then repeat with the same `at`.
   GET /v1/why/{name}: Explain a member's state. The node knows its own probes and the reports that it received, but not
     which other witnesses abstained. A name that is neither known nor in the journal gives 404 `no-such-member`.
+    The node probes a member that is not alive, which takes up to 2 s.
   GET /v1/partitions: Group members by their view. The node asks each alive or suspect member for its digest, or a
     random sample of 512 in a larger cluster. This takes as long as a probe, or twice that if a member does not respond.
     Digests differ for a second or two after each change. Failed members are not asked, so each side of a partition
@@ -125,6 +126,7 @@ parameters:
   since: Resume after this event ID. A Last-Event-ID header takes precedence.
   /v1/events since: Resume after this event ID, or start at a time, given in RFC 3339 or as a duration such as `12h`. A
     Last-Event-ID header takes precedence.
+  probe: With `false`, the node sends no probe and responds at once, without `present`.
   follow: With `false`, the stream ends after the latest event, with an event of the kind `end`.
   backlog: Start with up to this many recent events. Cannot be combined with `since`.
   beat: Keepalive interval, from `1s` to `15s` (the default). A shorter one detects a hung agent sooner.
@@ -363,7 +365,13 @@ fields:
     conditions: The node's own conditions as [time, condition] pairs, oldest first.
     members: Each member's [time, state] pairs, from `since` or from when it was first seen. The state `unknown` means
       that it was no longer listed or the agent was down. After a crash, `unknown` can begin up to a minute early.
+  Present:
+    at: When the probe ended. Its result is reused for 2 s.
+    result: One of `answers`, `answers_tcp`, `relayed`, `only_sends`, `replaced`, `stalled`, `stopped` and `silent`.
+    finding: What was found, for people.
+    advice: What to do, for people.
   Why:
+    present: The result of a probe for this request. Absent if the member is alive, or the node could not probe it.
     name: The member being explained.
     member: Absent if only the journal knows the member.
     journal_since: Start of the journal about this member. Earlier events are not included.

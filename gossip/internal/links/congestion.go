@@ -91,9 +91,32 @@ func (m *Monitor) postpone(member string) {
 // lossMemory is how many routine probes RecentLoss covers.
 const lossMemory = 120
 
+// cutAfter lost probes in a row show a cut link, also one that is repaired before its test. Light loss has such a run
+// once in 300 probes at most.
+const cutAfter = 3
+
 type lostProbe struct {
 	member string
 	number uint64 // of Totals.Probes
+	closed bool   // a later probe of the member was answered
+	cut    bool
+}
+
+// noteLossLocked records the outcome of a routine probe.
+func (m *Monitor) noteLossLocked(member string, answered, broken bool) {
+	if !answered {
+		m.lost = append(m.lost, lostProbe{member: member, number: m.totals.Probes})
+	}
+	var run []*lostProbe
+	for i := range m.lost {
+		if p := &m.lost[i]; p.member == member && !p.closed {
+			run = append(run, p)
+		}
+	}
+	for _, p := range run {
+		p.closed = answered
+		p.cut = p.cut || broken || len(run) >= cutAfter
+	}
 }
 
 // excuseLosses forgets the lost probes that are old, or that a failure, a restart or a cut link explains.
@@ -113,5 +136,10 @@ func (m *Monitor) RecentLoss() (lost, probes int) {
 	m.excuseLosses()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.lost), int(min(m.totals.Probes, lossMemory))
+	for _, p := range m.lost {
+		if !p.cut {
+			lost++
+		}
+	}
+	return lost, int(min(m.totals.Probes, lossMemory))
 }

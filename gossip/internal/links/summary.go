@@ -3,10 +3,12 @@ package links
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
@@ -117,7 +119,40 @@ func (m *Monitor) emitOthersPauses() {
 	m.summaries.latest = latest
 }
 
+// pauseRecord has the ends of each member's latest pauses.
+type pauseRecord struct {
+	mu sync.Mutex
+	at map[string][]time.Time
+}
+
+// Pauses returns when each member's latest pauses ended.
+func (m *Monitor) Pauses() map[string][]time.Time {
+	m.pauseRecord.mu.Lock()
+	defer m.pauseRecord.mu.Unlock()
+	return maps.Clone(m.pauseRecord.at)
+}
+
+// recordPause dates a pause by its end, unless the member's clock puts that in the future.
+func (m *Monitor) recordPause(member string, p Pause) {
+	r, view, now := &m.pauseRecord, m.host.View(), time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.at == nil {
+		r.at = make(map[string][]time.Time)
+	}
+	if len(r.at) > view.Len() {
+		maps.DeleteFunc(r.at, func(name string, _ []time.Time) bool {
+			_, known := view.Member(name)
+			return !known
+		})
+	}
+	earlier := r.at[member]
+	at := now.Add(-max(now.Sub(p.At.Add(p.Length)), 0))
+	r.at[member] = slices.Concat(earlier[max(0, len(earlier)-summaryPauses+1):], []time.Time{at}) // readers share the old list
+}
+
 func (m *Monitor) emitPause(member string, p Pause) {
+	m.recordPause(member, p)
 	m.host.Emit(component.Event{
 		Kind: EventPause, Node: member, Message: fmt.Sprintf("%s was paused for %.1f s", member, p.Length.Seconds()),
 		Fields: map[string]string{

@@ -3,7 +3,9 @@ package links
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
+	"os"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -27,6 +29,10 @@ func (udpOnlyHost) PingTCP(context.Context, membership.Member, time.Duration) bo
 
 func (udpOnlyHost) Ping(context.Context, membership.Member, time.Duration) (time.Duration, bool) {
 	return time.Millisecond, true
+}
+
+func (udpOnlyHost) Dial(netip.AddrPort, time.Duration) (net.Conn, error) {
+	return nil, os.ErrDeadlineExceeded
 }
 
 func (udpOnlyHost) Go(f func(context.Context)) bool {

@@ -152,6 +152,11 @@ func (s *Survey) merge(self string, p progress) {
 	present := make(map[[2]string]bool)
 	for _, f := range byKey {
 		present[[2]string{f.Code, f.Subject}] = true
+		if f.Code == "address_unreachable" { // its subject is whoever reports it
+			for _, node := range f.Nodes {
+				present[[2]string{f.Code, node}] = true
+			}
+		}
 		s.HasHints = s.HasHints || f.Code == "link_broken"
 	}
 	for _, f := range byKey {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/netip"
 	"time"
 
@@ -30,6 +31,10 @@ func (d *Detector) askForMembers(addr netip.AddrPort, timeout time.Duration) ([]
 	if err != nil {
 		return nil, err
 	}
+	return readListing(response)
+}
+
+func readListing(response []byte) ([]wire.Listed, error) {
 	members, refusal, err := wire.ReadListing(response)
 	if refusal != "" {
 		return nil, errors.New(refusal)
@@ -88,15 +93,19 @@ func (d *Detector) Describe(t membership.Target) (*memberlist.Node, error) {
 
 // pull returns up to limit bytes of the response to wire.AskForMembers, decrypted.
 func (d *Detector) pull(t membership.Target, timeout time.Duration, limit int64) ([]byte, error) {
-	request, err := d.tap.WrapStream([]byte(wire.AskForMembers))
-	if err != nil {
-		return nil, err
-	}
 	conn, err := d.dial(t, timeout)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
+	return d.pullOn(conn, limit)
+}
+
+func (d *Detector) pullOn(conn net.Conn, limit int64) ([]byte, error) {
+	request, err := d.tap.WrapStream([]byte(wire.AskForMembers))
+	if err != nil {
+		return nil, err
+	}
 	if err := conn.SetDeadline(time.Now().Add(d.cfg.TCPTimeout)); err != nil {
 		return nil, err
 	}

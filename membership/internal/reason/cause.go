@@ -49,7 +49,7 @@ func Evidence(r Reason) string {
 		return "unreliable"
 	case Plain:
 		switch r {
-		case JoinedAsNewProcess:
+		case JoinedAsNewProcess, Restarted:
 			return "new_process"
 		case JoinedAsSameProcess:
 			return "same_process"

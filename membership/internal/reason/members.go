@@ -14,6 +14,7 @@ const (
 	JoinedAfterFailure  Plain = "it came back after it had failed"
 	JoinedAsNewProcess  Plain = "it came back as a new process after it had failed"
 	JoinedAsSameProcess Plain = "it came back after it had failed, without a restart"
+	Restarted           Plain = "it is a new process, and no leave of the last one was seen"
 	JoinedAfterLeave    Plain = "it joined again after it had left"
 	JoinedWhileSuspect  Plain = "it rejoined while it was suspect"
 	Left                Plain = "it left the cluster"

@@ -22,7 +22,7 @@ func (a *app) observersCmd() *cli.Command {
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
 			name := c.Args().First()
-			why, err := api.Why(c.Context, name)
+			why, err := api.Story(c.Context, name)
 			if err != nil {
 				return noSuchMember(c.Context, api, name, err)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/membership"
 )
 
 func (a *app) whyCmd() *cli.Command {
@@ -16,7 +17,9 @@ func (a *app) whyCmd() *cli.Command {
 		Usage:     "explain why a member is alive, suspect, failed or left",
 		ArgsUsage: "NAME",
 		Description: "Gives the state and its cause, then the steps of the latest episode, as the queried node saw\n" +
-			"them. `heartbeat journal NAME` lists all records, and `heartbeat help words` defines the terms.\n" +
+			"them. That node then probes a member that is not alive, for up to 2s. The last two lines\n" +
+			"say what it found, and what to do.\n" +
+			"`heartbeat journal NAME` lists all records, and `heartbeat help words` defines the terms.\n" +
 			"--cluster compares several agents. Name them with --address A --address B, or with\n" +
 			"HEARTBEAT_ADDRESS=A,B; all get the same token and certificates. The exit code is then 0 if\n" +
 			"all responding agents agree on the member's state and incarnation, and 1 otherwise.",
@@ -29,18 +32,40 @@ func (a *app) whyCmd() *cli.Command {
 				return a.whyCluster(c)
 			}
 			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
-				name := c.Args().First()
-				why, err := api.Why(c.Context, name)
-				if err != nil {
-					return noSuchMember(c.Context, api, name, err)
-				}
-				if format := c.String("format"); format != formatTable {
-					return a.document(format, why)
-				}
-				return a.print(whyText(a.stdout, why))
+				return a.why(c, api, c.Args().First())
 			})(c)
 		},
 	}
+}
+
+// why prints the story at once, and then what a probe finds.
+func (a *app) why(c *cli.Context, api *httpapi.Client, name string) error {
+	if format := c.String("format"); format != formatTable {
+		why, err := api.Why(c.Context, name)
+		if err != nil {
+			return noSuchMember(c.Context, api, name, err)
+		}
+		return a.document(format, why)
+	}
+	why, err := api.Story(c.Context, name)
+	if err != nil {
+		return noSuchMember(c.Context, api, name, err)
+	}
+	err = a.print(whyText(a.stdout, why))
+	if err != nil || why.Member == nil || why.Member.State == membership.Alive.String() {
+		return err
+	}
+	if why, err = api.Why(c.Context, name); err != nil {
+		return noSuchMember(c.Context, api, name, err)
+	}
+	return a.print(presentText(a.stdout, why.Present))
+}
+
+func presentText(term *terminal, p *httpapi.Present) string {
+	if p == nil {
+		return ""
+	}
+	return term.wrap("Now:  "+clean(p.Finding)+"\n") + term.wrap("Next: "+clean(p.Advice)+"\n")
 }
 
 // whyText puts the answer first, and then the steps that led to it.

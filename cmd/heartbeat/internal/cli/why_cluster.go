@@ -111,7 +111,7 @@ func compare(ctx context.Context, apis []*httpapi.Client, name string) (*cluster
 
 func observe(ctx context.Context, api *httpapi.Client, name string) observation {
 	o := observation{Address: api.Address()}
-	why, err := api.Why(ctx, name)
+	why, err := api.Story(ctx, name)
 	if errors.Is(err, httpapi.ErrNoSuchMember) {
 		info, infoErr := api.Info(ctx)
 		if err = infoErr; err == nil {

@@ -39,6 +39,8 @@ type Member struct {
 	Doubted bool
 	// Heard says that its packets arrive at some member, whose own packets it does not answer.
 	Heard bool
+	// QuietFor is the age of the last of those packets, if it is too old to show that the member can still send.
+	QuietFor time.Duration
 	// Evidence is that of its verdict, if it has one.
 	Evidence cause.Evidence
 }

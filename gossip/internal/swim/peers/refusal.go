@@ -60,3 +60,19 @@ func RefusalOf(err error) Refusal {
 	}
 	return NotNow
 }
+
+// Responder is a phrase for whoever has caused an error of a state exchange. It is empty unless the error shows that
+// the responder cannot be a member.
+func Responder(err error) string {
+	text := err.Error()
+	switch why := RefusalOf(Explain(err)); {
+	case why == AnotherProgram, strings.Contains(text, "is not valid"), strings.Contains(text, "not valid at the start"):
+		return "another program"
+	case why != AnotherCluster:
+		return ""
+	case strings.Contains(text, "encryption is not configured"), strings.Contains(text, "remote state is not encrypted"),
+		strings.Contains(text, "could decrypt"):
+		return "a node with another key, or with none"
+	}
+	return "a node with another cluster name"
+}

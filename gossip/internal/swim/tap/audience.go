@@ -90,7 +90,10 @@ func (t *Tap) newOutgoing() any {
 			o.ended = t.takesOver(s.SeqNo)
 		}
 		if s.Kind == wire.Ping && o.to != "" {
-			t.TimePing(s.SeqNo, o.to, o.addr)
+			// A host that has taken over a name has relays ping the former address, which says nothing about its link.
+			if current, known := t.cfg.PeerTable.AddressOf(o.to); !known || current == o.addr {
+				t.TimePing(s.SeqNo, o.to, o.addr)
+			}
 			t.notePing(s.SeqNo, membership.Target{Name: o.to, Addr: o.addr})
 			t.node.Pinging(membership.Target{Name: o.to, Addr: o.addr}, s.SeqNo)
 		}

@@ -31,7 +31,8 @@ function statusChanged() { reportDue ||= Math.max(Date.now(), reportAsked + Math
 
 function noteActivity(e) {
   if (e.kind === 'incident') { noteIncident(e); return; }
-  if (e.service && !serviceChange(e)) return;
+  // After a restart, an agent reports each instance without its earlier state. That ends an outage of the last run.
+  if (e.service?.before && !serviceChange(e)) return;
   activity.set(e.id, e);
   if (activity.size > MAX_ACTIVITY) activity.delete(activity.keys().next().value);
   later();
@@ -199,6 +200,7 @@ function activityFeed() {
   for (const e of inOrder().reverse()) {
     const t = when(e);
     if (e.service) {
+      if (!serviceChange(e)) continue;
       const {verb, mark} = serviceChange(e), key = e.service.name + ' ' + verb;
       let item = latest.get(key);
       if (!item || item.to - t > 8000) { latest.set(key, item = {to: t, mark, nodes: new Set(), because: e.service.reason}); list.push(item); }

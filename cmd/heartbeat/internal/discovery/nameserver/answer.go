@@ -81,10 +81,11 @@ func (a *answer) lookUp(labels []string) (exists bool) {
 	return false
 }
 
-// node resolves a member in any state, because the client wants that particular host.
+// node resolves a member in any state, because the client wants that particular host. Names that differ only in case
+// are one name, as those of services are.
 func (a *answer) node(name string) (exists bool) {
-	m, ok := a.zone.nodes().byName[name]
-	if ok {
+	members, ok := a.zone.nodes().byName[name]
+	for _, m := range members {
 		a.addMember(m)
 	}
 	return ok || a.zone.nodes().parents[name]

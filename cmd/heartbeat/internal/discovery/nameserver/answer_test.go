@@ -330,6 +330,9 @@ func TestNodesThatDifferOnlyInCase(t *testing.T) {
 	if want := "SRV 1 256 8080 10-0-0-9.addr.heartbeat."; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+	if got := ask(t, newServer(c.config()), "127.0.0.1", "A n1.node.heartbeat.").Answer; len(got) != 2 {
+		t.Errorf("the name of two members has the records %v", got)
+	}
 }
 
 func serve(t testing.TB, c *cluster) *Server { return serveConfig(t, c.config()) }

@@ -40,9 +40,9 @@ type zone struct {
 }
 
 type nodeIndex struct {
-	byName      map[string]membership.Member
-	ambiguous   map[string]bool // names that several members share in different case
-	parents     map[string]bool // "b" for a member named "a.b"
+	byName      map[string][]membership.Member // those that are up, or else one other
+	ambiguous   map[string]bool                // names that several members share in different case
+	parents     map[string]bool                // "b" for a member named "a.b"
 	localities  map[netip.Addr]string
 	ownLocality string
 }
@@ -61,17 +61,20 @@ func newZone(cfg *Config, services Services) *zone {
 func (z *zone) indexNodes() *nodeIndex {
 	self := z.members.Self()
 	x := &nodeIndex{
-		byName: map[string]membership.Member{}, ambiguous: map[string]bool{}, parents: map[string]bool{},
+		byName: map[string][]membership.Member{}, ambiguous: map[string]bool{}, parents: map[string]bool{},
 		localities: map[netip.Addr]string{}, ownLocality: self.Tags[z.cfg.PreferTag],
 	}
 	for m := range z.members.All() {
 		name := strings.ToLower(m.Name)
-		other, taken := x.byName[name]
+		others, taken := x.byName[name]
 		if taken {
 			x.ambiguous[name] = true
 		}
-		if !taken || isUp(m) && !isUp(other) {
-			x.byName[name] = m
+		switch {
+		case !taken, isUp(m) && !isUp(others[0]):
+			x.byName[name] = []membership.Member{m}
+		case isUp(m):
+			x.byName[name] = append(others, m)
 		}
 		for _, parent, ok := strings.Cut(name, "."); ok; _, parent, ok = strings.Cut(parent, ".") {
 			x.parents[parent] = true

@@ -10,8 +10,8 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-// sentenceRule judges the sentences that match its pattern. A sentence begins with its source: why, step (of why),
-// status, incident (a line of the log about one) or log.
+// sentenceRule judges the sentences that match its pattern. A sentence begins with its source: why, step and now (of
+// why), status, incident (a line of the log about one) or log.
 //
 // Rewording a sentence can leave a pattern without a match. TestSentencesAreTrue then fails, because each rule must
 // apply in one of its plans.
@@ -27,7 +27,7 @@ func says(name check, pattern string, holds func(claim) bool) sentenceRule {
 	return sentenceRule{"says-" + name, regexp.MustCompile(pattern), holds}
 }
 
-var sentenceRules = slices.Concat(causeRules, stepRules, timeRules, linkRules, omissionRules)
+var sentenceRules = slices.Concat(causeRules, presentRules, stepRules, timeRules, linkRules, omissionRules)
 
 // A cause is what was seen at the verdict. The patterns accept either tense, and the present must be true now.
 var causeRules = []sentenceRule{
@@ -43,7 +43,18 @@ var causeRules = []sentenceRule{
 	says("silent", `(answer(?:s|ed)?) no probe`, seen(wasSilent)),
 	says("running", `it (runs|was running), but`, seen(ran)),
 	says("still-sent", `packets still (arrived) after`, seen(ran)),
-	says("can-send", `^status: .*which (can) still send`, orStoppedLately(seen(ran))),
+	says("can-send", `^status: .*which (can) still send`, seen(ran)),
+	says("some-send", `^status: .*some of them can still send`, func(c claim) bool {
+		return slices.ContainsFunc(c.about, func(h *host) bool { return ran(c, nil, h, c.last(15)) })
+	}),
+	says("crashes", `^status: .*became a new process \d+ times in the last (\S+),`, func(c claim) bool {
+		_, period := bounds(c.match[1])
+		return c.about[0].lastStart > c.at-c.took-period-5*c.slowness()
+	}),
+	says("pauses", `^status: .*has reported \d+ pauses in the last (\S+);`, func(c claim) bool {
+		_, period := bounds(c.match[1])
+		return c.was(stopped|starved, c.about[0], span{c.at - c.took - period - 1, c.at})
+	}),
 	says("many-others", `^(?:log|step): .*(?:together with many others|many other members are silent)`, func(c claim) bool {
 		fine := func(h *host) bool { return h == c.teller || !c.troubled(c.teller, h, c.last(30)) }
 		return len(slices.DeleteFunc(slices.Clone(c.hosts), fine)) >= 2
@@ -113,6 +124,24 @@ func seen(observed observation) func(claim) bool {
 		}
 		return c.forEachSubject(func(by, h *host) bool { return observed(c, by, h, when) })
 	}
+}
+
+// The last lines of `why` are true of some moment during its probe.
+var presentRules = []sentenceRule{
+	says("now-answers", `^now: n\d+ answers (?:probes|by TCP|other members)`, probed(ran)),
+	says("now-stopped", `^now: .* is up and refuses packets`, func(c claim) bool {
+		justDied := c.about[0].agent == nil && c.about[0].on // the timeline may not have it yet
+		return justDied || probed(refused)(c)
+	}),
+	says("now-stalled", `^now: .* accepts connections, but nothing replies`, probed(gotNoReply)),
+	says("now-silent", `^now: .* is silent`, probed(wasSilent)),
+	says("now-sends", `^now: .*packet (?:from it )?arrived \S+ ago`, func(c claim) bool {
+		return ran(c, nil, c.about[0], c.orWhileQueued(c.dated(1)))
+	}),
+}
+
+func probed(observed observation) func(claim) bool {
+	return func(c claim) bool { return observed(c, c.teller, c.about[0], span{c.at - 2, c.at + 2*tick}) }
 }
 
 // The steps of `why` blame no probe that nobody sent, and do not guess whether a process was restarted.
@@ -185,16 +214,12 @@ func datesVerdict(c claim) bool {
 // A fault of links is named by its kind, and so is its end.
 var linkRules = []sentenceRule{
 	says("link-cut", `^status: .*(?:cannot reach each other|do not reach|the link between .* is broken)`,
-		orStoppedLately(onEachLink(noUDP|lossy, 30))),
+		onEachLink(noUDP|lossy, 30)),
 	says("link-udp", `^status: UDP .* is blocked`, onEachLink(noUDP, 30)),
 	says("link-tcp", `^status: TCP .* is blocked`, onEachLink(noTCP, 30)),
 	says("link-mtu", `^status: large packets`, onEachLink(narrowed, 30)),
 	says("link-slow", `^status: (?:round trips|the link to \S+ is slow)`, onEachLink(delayed, 60)),
-	says("link-lossy", `^status: (?:about .* are lost|.* loses about|the link to \S+ is lossy)`, func(c claim) bool {
-		// Known defect: a member that stops during a test of its link seems to lose packets.
-		stopped := func(h *host) bool { return c.was(down, h, c.last(30)) }
-		return slices.ContainsFunc(slices.Concat(c.by, c.about), stopped) || onEachLink(lossy, 60)(c)
-	}),
+	says("link-lossy", `^status: (?:about .* are lost|.* loses about|the link to \S+ is lossy)`, onEachLink(lossy, 60)),
 	says("tcp-works", `^status: .*TCP works`, func(c claim) bool { return !c.lasts(noTCP, 15) }),
 	says("udp-works", `^status: .*(?:UDP works|small ones pass)`, func(c claim) bool { return !c.lasts(noUDP, 15) }),
 	says("relay", `^status: .*reach(?:es)? both`, func(c claim) bool {
@@ -222,14 +247,6 @@ var linkRules = []sentenceRule{
 var endedFaults = map[string]condition{
 	"cut": noUDP, "one-way cut": noUDP, "blocking of UDP": noUDP, "blocking of TCP": noTCP,
 	"loss of large packets": narrowed, "packet loss": lossy, "delay": delayed,
-}
-
-// orStoppedLately excuses a known defect: for two minutes, a stopped host can be taken for one that only sends.
-func orStoppedLately(holds func(claim) bool) func(claim) bool {
-	return func(c claim) bool {
-		stoppedLately := func(h *host) bool { return c.was(down, h, c.last(1)) && ran(c, nil, h, c.last(120)) }
-		return holds(c) || (strings.Contains(c.text, "can still send") && slices.ContainsFunc(c.about, stoppedLately))
-	}
 }
 
 // onEachLink requires one of the faults on every link that the sentence names, within that time. A host without CPU

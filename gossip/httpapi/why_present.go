@@ -1,0 +1,69 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+
+	"heartbeat/gossip/internal/base/cause"
+	"heartbeat/gossip/internal/links"
+	"heartbeat/membership"
+)
+
+// present probes a member that is not alive. It returns nil if this node cannot.
+func (s *Server) present(ctx context.Context, why *Why, m membership.Member) *Present {
+	monitor, err := componentOf[*links.Monitor](s, FeatureLinks)
+	if err != nil || m.State == membership.Alive || m.Local {
+		return nil
+	}
+	found, ok := monitor.Examine(ctx, m)
+	if !ok {
+		return nil
+	}
+	p := &Present{At: found.At.UTC(), Result: string(found.Presence)}
+	p.Finding, p.Advice = wordPresence(why, m, found)
+	return p
+}
+
+// wordPresence says what was found, and what to do. The simulation of whole agents judges each finding.
+func wordPresence(why *Why, m membership.Member, found links.Examination) (finding, advice string) {
+	name, self, port := m.Name, why.Node, m.Addr.Port()
+	cutOff := why.Condition == membership.Minority.String() || why.Condition == membership.Isolated.String()
+	switch found.Presence {
+	case links.Answers:
+		finding, advice = name+" answers probes", "wait a few seconds; if it is not alive then, read its log"
+		if m.Probation {
+			advice = "wait for its probation to end, and check its host for pauses and packet loss"
+		}
+		return finding, advice
+	case links.Replaced:
+		return fmt.Sprintf("what answers at %v is not %s as this cluster knows it, but %s", m.Addr, name, found.Occupant),
+			fmt.Sprintf("if that is %s, restart it with this cluster's settings and keyring; otherwise start %[1]s elsewhere", name)
+	case links.AnswersByTCP:
+		return name + " answers by TCP, but not by UDP", fmt.Sprintf("open UDP port %d between %s and %s", port, self, name)
+	case links.Relayed:
+		return fmt.Sprintf("%s answers other members, but not %s", name, self),
+			fmt.Sprintf("check the network between %s and %s: heartbeat links --probe", self, name)
+	case links.OnlySends:
+		return fmt.Sprintf("%s answers no probe, but a packet from it arrived %s ago", name, cause.Span(found.At.Sub(found.LastHeard))),
+			fmt.Sprintf("check the firewall and the routes for packets to %v", m.Addr)
+	case links.Stalled:
+		return fmt.Sprintf("the host of %s accepts connections, but nothing replies", name),
+			fmt.Sprintf("check whether the agent there is paused or short of CPU, or another program has port %d", port)
+	case links.Stopped:
+		finding = fmt.Sprintf("the host of %s is up and refuses packets, so its agent is not running", name)
+		advice = "start it there (systemctl start heartbeat); if it runs, check the firewall"
+	default:
+		finding = fmt.Sprintf("the host of %s is silent", name)
+		if !found.LastHeard.IsZero() {
+			finding += fmt.Sprintf("; its last packet arrived %s ago", cause.Span(found.At.Sub(found.LastHeard)))
+		}
+		advice = fmt.Sprintf("check that %v has power and network, and that no firewall drops port %d", m.Addr.Addr(), port)
+		if cutOff {
+			advice = fmt.Sprintf("check the network of %s first, then that of %v and its power", self, m.Addr.Addr())
+		}
+	}
+	if m.State == membership.Left {
+		advice = "nothing, unless it should be a member; then " + advice
+	}
+	return finding, advice
+}
