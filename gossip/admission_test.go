@@ -89,6 +89,97 @@ var admissions = []restartCase{
 		}
 		r.wantDeciding(0, 1)
 	}},
+	{"the member that they have joined restarts", 3, settled, func(r *restarts) {
+		r.cut(0, 1)
+		time.Sleep(20 * time.Second)
+		r.join(2, 3, false)
+		time.Sleep(5 * time.Second)
+		r.stop(2)
+		r.run(2)
+		r.wantDeciding(0, 1)
+		r.stopTogether(0, 2, 3, 4, 5)
+		r.run(2, 3, 4, 5)
+		r.wantDeciding(0, 1)
+	}},
+	{"it restarts again while it awaits its readmission", 3, settled, func(r *restarts) {
+		r.stop(2)
+		r.cut(0, 1)
+		r.run(2)
+		r.join(2, 3, false)
+		time.Sleep(10 * time.Second)
+		r.stop(2)
+		r.run(2)
+		time.Sleep(10 * time.Second)
+		r.crash(2)
+		r.run(2)
+		r.wantDeciding(0, 1)
+	}},
+	{"they join a crashed member whose seeds name no former member", 3, settled, func(r *restarts) {
+		r.seeds = nil
+		r.cut(0, 1)
+		r.crash(2)
+		r.run(2)
+		r.join(2, 2, false)
+		r.wantDeciding(0, 1)
+	}},
+	{"such a member has stopped without a majority", 3, settled, func(r *restarts) {
+		r.seeds = nil
+		r.cut(0, 1)
+		time.Sleep(40 * time.Second)
+		r.stop(2)
+		r.run(2)
+		r.join(2, 2, false)
+		r.wantDeciding(0, 1)
+	}},
+	{"such a member has been alone since a stop", 3, settled, func(r *restarts) {
+		r.seeds = nil
+		r.stop(2)
+		r.cut(0, 1)
+		r.run(2)
+		time.Sleep(40 * time.Second)
+		r.join(2, 2, false)
+		r.wantDeciding(0, 1)
+	}},
+	{"it then crashes, and they join at once", 3, settled, func(r *restarts) {
+		r.seeds = nil
+		r.stop(2)
+		r.cut(0, 1)
+		r.run(2)
+		time.Sleep(40 * time.Second)
+		r.crash(2)
+		r.run(2)
+		r.join(2, 2, false)
+		r.wantDeciding(0, 1)
+	}},
+	{"a crashed host moves to another cluster", 3, settled, func(r *restarts) {
+		r.all, r.saved = append(r.all, r.start("n4", hostAddr(3), false)), append(r.saved, savedRun{})
+		r.nodes, r.seeds = slices.Clone(r.all), []string{hostAddr(3)}
+		r.join(3, 1, false)
+		time.Sleep(settled)
+		r.crash(0, 1, 2)
+		r.run(2)
+		r.wantDeciding(2, 3, 4)
+		if m, listed := r.all[3].View().Member("n1"); listed {
+			r.t.Errorf("the other cluster lists n1 as %v", m.State)
+		}
+	}},
+	{"down and up with new names, and the host with a volume stops first", 4, settled, func(r *restarts) {
+		r.seeds = nil
+		r.stop(0)
+		time.Sleep(3 * time.Second)
+		r.stop(1, 2, 3)
+		r.run(0)
+		r.join(0, 1, false)
+		r.wantDeciding(0, 4)
+	}},
+	{"a new name appears long after all have stopped together", 4, settled, func(r *restarts) {
+		r.seeds = nil
+		r.stopTogether(0, 0, 1, 2, 3)
+		r.run(0)
+		time.Sleep(40 * time.Second)
+		r.join(0, 1, false)
+		r.wantDeciding(0, 4)
+	}},
 	{"they join a member that awaits its readmission", 3, settled, func(r *restarts) {
 		r.stop(2)
 		r.cut(0, 1)
@@ -179,6 +270,44 @@ var admissions = []restartCase{
 		r.wantDeciding(3, 4, 5)
 		r.crash(3)
 		r.wantDeciding(4, 5)
+	}},
+	{"the partition returns just after it has healed", 3, settled, func(r *restarts) {
+		r.cut(0, 1)
+		time.Sleep(20 * time.Second)
+		r.join(2, 3, false)
+		time.Sleep(40 * time.Second)
+		r.net.Heal()
+		r.awaitDeciding(40*time.Second, 0, 1, 2, 3, 4, 5)
+		time.Sleep(time.Second)
+		r.cut(0, 1)
+		time.Sleep(time.Minute)
+		if hosts := r.deciding(); slices.Contains(hosts, 2) {
+			r.t.Errorf("the hosts %v take themselves for the majority", hosts)
+		}
+	}},
+	{"both sides wait if one may have admitted them", 3, settled, func(r *restarts) {
+		r.join(2, 2, false)
+		time.Sleep(15 * time.Second)
+		r.cut(0, 1)
+		time.Sleep(time.Minute)
+		r.awaitDeciding(0)
+	}},
+	{"newcomers that die before their admission stop counting", 3, settled, func(r *restarts) {
+		r.join(2, 2, false)
+		time.Sleep(15 * time.Second)
+		r.crash(3, 4)
+		time.Sleep(time.Minute)
+		r.crash(2)
+		r.wantDeciding(0, 1)
+	}},
+	{"they join one of two members while the other readmits a third", 3, settled, func(r *restarts) {
+		r.stop(2)
+		r.cut(1, 2)
+		time.Sleep(20 * time.Second)
+		r.run(2)
+		r.join(0, 2, false)
+		time.Sleep(settled)
+		r.keepDeciding(20*time.Second, 1, 2)
 	}},
 	{"newcomers die at once", 3, settled, func(r *restarts) {
 		r.join(0, 4, false)

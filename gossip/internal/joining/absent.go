@@ -2,7 +2,6 @@ package joining
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -85,7 +84,7 @@ func (j *Joiner) lacking(last *lastRun) (absent []membership.Record) {
 			absent = append(absent, r)
 		}
 	}
-	if !sameCluster && !last.amongSeeds(view) {
+	if !sameCluster && !j.amongNewcomers(last, view) {
 		return nil
 	}
 	return absent
@@ -162,24 +161,4 @@ func outlastsLeave(listed, left time.Time, forced bool) bool {
 		return listed.Sub(left) > saveLag
 	}
 	return listed.Sub(left) > savedPrecision
-}
-
-// amongSeeds reports whether a member of the last run is still a seed, and no stranger has taken the place of one. The
-// strangers in the view are then newcomers to the same cluster.
-func (last *lastRun) amongSeeds(view *membership.View) (found bool) {
-	seeds := last.seeds.Load()
-	if seeds == nil {
-		return false
-	}
-	taken := map[netip.AddrPort]bool{}
-	for m := range view.All() {
-		taken[m.Addr] = true
-	}
-	for _, m := range last.members {
-		if taken[m.Addr] {
-			return false
-		}
-		found = found || slices.Contains(*seeds, m.Addr.String()) || slices.Contains(*seeds, m.Addr.Addr().String())
-	}
-	return found
 }

@@ -43,6 +43,9 @@ type checkpoint struct {
 	Returning *returning  `json:"returning,omitempty"`
 	Stable    []uint32    `json:"stable,omitempty"`
 	Joins     JoinHistory `json:"joins,omitzero"`
+	// Unadmitted are the newcomers on this node's side, which may include itself, if that side had no majority.
+	// It is saved only with Returning.
+	Unadmitted []string `json:"unadmitted,omitempty"`
 	// AsOf is set while the lists include members of an earlier run: it is when that run ended.
 	AsOf time.Time `json:"as_of,omitzero"`
 	// Merge is set while status shows a merge.

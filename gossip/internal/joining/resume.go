@@ -38,7 +38,7 @@ func (j *Joiner) Resume(data []byte, opts ResumeOptions) ([]membership.Member, e
 	if (c.Left || c.Stopped) && c.Returning == nil { // saved by 0.6.0 or earlier
 		c.Returning = &returning{Unaware: c.failedNames()}
 	}
-	if c.wasUnadmitted(j.cfg.Name) {
+	if slices.Contains(c.Unadmitted, j.cfg.Name) { // a readmission would make it count on the smaller side
 		c.Returning = nil
 	}
 	if opts.NewCluster {
@@ -56,13 +56,6 @@ func (j *Joiner) Resume(data []byte, opts ResumeOptions) ([]membership.Member, e
 		j.ExpectJoinHistory(c.Joins)
 	}
 	return carry.rejoinThrough(), nil
-}
-
-// wasUnadmitted reports whether the node left as a newcomer, while members were missing. It is a newcomer again: a
-// readmission would make it count on the smaller side of a partition.
-func (c checkpoint) wasUnadmitted(self string) bool {
-	missedMembers := c.Returning != nil && len(c.Returning.Unaware) > 0
-	return missedMembers && len(c.Stable) > 1 && !slices.Contains(c.Stable, membership.StableHash(self))
 }
 
 func (carry *carryover) resume(c checkpoint, self string, opts ResumeOptions) {
@@ -87,7 +80,7 @@ func (carry *carryover) resume(c checkpoint, self string, opts ResumeOptions) {
 
 // expectLastRun has the node wait for its former members, and for its readmission. j.carry.mu is held.
 func (j *Joiner) expectLastRun(c checkpoint) {
-	last := &lastRun{asOf: j.carry.asOf, aliveSince: map[string]time.Time{}}
+	last := &lastRun{asOf: j.carry.asOf, ended: j.carry.ended, aliveSince: map[string]time.Time{}}
 	processes := map[string]uint32{}
 	maps.Copy(processes, c.Pruned)
 	for _, m := range j.carry.earlier {
@@ -95,6 +88,8 @@ func (j *Joiner) expectLastRun(c checkpoint) {
 		last.aliveSince[m.Name] = time.Unix(m.AliveSince, 0)
 		processes[m.Name] = m.Process
 	}
+	last.missedHalf = c.missedHalf()
+	last.unadmitted = slices.Sorted(slices.Values(c.Unadmitted))
 	last.stable.Store(&c.Stable)
 	j.expected.Store(last)
 	j.ExpectDepartures(processes)

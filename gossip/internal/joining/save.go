@@ -30,8 +30,9 @@ type carryover struct {
 // stayers are the members just before this node left. Later leaves are saved separately, or nodes that stop together
 // would each record the others as gone, and then neither look for them nor wait for them.
 type stayers struct {
-	view   *membership.View
-	stable []uint32
+	view       *membership.View
+	stable     []uint32
+	unadmitted []string // see checkpoint.Unadmitted
 }
 
 // PrepareLeave is gossip.Node.PrepareLeave.
@@ -40,8 +41,32 @@ func (j *Joiner) PrepareLeave() {
 	defer j.carry.mu.Unlock()
 	if j.carry.stayers == nil {
 		j.dropAccountedFor()
-		j.carry.stayers = &stayers{view: j.detector.View(), stable: j.StableView()}
+		view, stable := j.detector.View(), j.StableView()
+		j.carry.stayers = &stayers{view: view, stable: stable, unadmitted: j.unadmitted(view, stable)}
 	}
+}
+
+// unadmitted names the newcomers on this node's side if that side cannot admit them. Those of the last run may not have
+// returned yet.
+func (j *Joiner) unadmitted(view *membership.View, stable []uint32) (names []string) {
+	if len(stable) == 0 || !j.outvoted() {
+		return nil
+	}
+	if last := j.expected.Load(); last != nil {
+		names = slices.DeleteFunc(slices.Clone(last.unadmitted), func(name string) bool {
+			_, listed := view.Member(name)
+			return listed
+		})
+	}
+	j.detector.Read(func(c *membership.Core) {
+		for m := range view.All() {
+			_, counts := slices.BinarySearch(stable, membership.StableHash(m.Name))
+			if isRunning(m) && !counts && !c.AwaitsReadmission(m.Name) {
+				names = append(names, m.Name)
+			}
+		}
+	})
+	return names[:min(len(names), maxSavedMembers)]
 }
 
 // Checkpoint is gossip.Node.Checkpoint.
@@ -57,6 +82,11 @@ func (j *Joiner) Checkpoint() []byte {
 	}
 	stable := j.StableView()
 	c := carry.checkpoint(j.detector.View(), stable)
+	if carry.stayers != nil {
+		c.Unadmitted = carry.stayers.unadmitted
+	} else if c.Returning != nil {
+		c.Unadmitted = j.unadmitted(j.detector.View(), stable)
+	}
 	c.Node = j.cfg.Name
 	c.Cluster = j.cfg.Cluster
 	c.Joins = j.JoinHistory()
