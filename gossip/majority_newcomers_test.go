@@ -68,3 +68,22 @@ func TestHalfOfAYoungClusterHasNoMajorityAfterARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestNewNodeIgnoresNewcomersThatCrashedTogether(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := newRestarts(t, net, 3, settled)
+		r.join(0, 4, false)
+		time.Sleep(2 * time.Second)
+		r.crash(3, 4, 5, 6)
+		time.Sleep(settled)
+		r.stop(1)
+		r.run(1)
+		r.join(0, 1, false)
+		time.Sleep(settled)
+		for _, i := range []int{0, 1, 7} {
+			if !r.all[i].View().HasMajority() {
+				t.Errorf("n%d has no majority", i+1)
+			}
+		}
+	})
+}
