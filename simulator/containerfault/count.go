@@ -15,7 +15,9 @@ import (
 type report struct {
 	Dropped uint64 `json:"dropped"`
 	// Packets have met the faults. It is nil if the kernel cannot count them.
-	Packets   *uint64      `json:"packets,omitempty"`
+	Packets *uint64 `json:"packets,omitempty"`
+	// Outbound have met the faults that stand in for the host's, and are not part of Packets.
+	Outbound  uint64       `json:"outbound,omitempty"`
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 	// Final says that the faults have ended, so that the counts are complete.
 	Final bool `json:"final,omitempty"`
@@ -31,8 +33,8 @@ func parseReport(line []byte) (r *report) {
 
 // tally adds up the reports of several helpers.
 type tally struct {
-	dropped, packets uint64
-	incomplete       bool // more packets may have met the faults
+	dropped, packets, outbound uint64
+	incomplete                 bool // more packets may have met the faults
 }
 
 // tallyOf takes nil for a helper whose report is missing.
@@ -43,19 +45,20 @@ func tallyOf(r *report) tally {
 	case r.Packets == nil:
 		return tally{dropped: r.Dropped, incomplete: true}
 	}
-	return tally{dropped: r.Dropped, packets: *r.Packets}
+	return tally{dropped: r.Dropped, packets: *r.Packets, outbound: r.Outbound}
 }
 
 func (t *tally) add(other tally) {
 	t.dropped += other.dropped
 	t.packets += other.packets
+	t.outbound += other.outbound
 	t.incomplete = t.incomplete || other.incomplete
 }
 
 // Count is the number of packets to a group that have met the fault. If the effect is only duplication, it is the
 // number of those from the group.
 type Count struct {
-	// Group names the containers of the group.
+	// Group names the members of the group.
 	Group []string `json:"group"`
 	// Packets is nil if the number is unknown.
 	Packets *uint64 `json:"packets"`
@@ -63,21 +66,24 @@ type Count struct {
 	AtLeast bool `json:"at_least,omitempty"`
 }
 
-// counts turns the tallies of the targets into a count for each group that has rules, and the sum of dropped packets.
+// counts turns the tallies of the targets into a count for each receiving group, and the sum of dropped packets.
 func (p *Partition) counts(tallyAt func(i int) tally) (counts []Count, dropped uint64) {
 	for group, names := range p.Groups {
 		var sum tally
 		for i, t := range p.Targets {
-			if t.Group == group {
-				sum.add(tallyAt(i))
+			switch own := tallyAt(i); {
+			case t.Group == group:
+				sum.add(own)
+			case group == p.hostGroup() && p.affects(t.Group, group):
+				sum.add(tally{packets: own.outbound, incomplete: own.incomplete})
 			}
 		}
 		dropped += sum.dropped
-		count := Count{Group: withoutHost(names)}
+		count := Count{Group: names}
 		if sum.packets > 0 || !sum.incomplete {
 			count.Packets, count.AtLeast = &sum.packets, sum.incomplete
 		}
-		if onlySends := p.OneWay && group == 0; len(count.Group) > 0 && !onlySends {
+		if onlySends := p.OneWay && group == 0; !onlySends {
 			counts = append(counts, count)
 		}
 	}

@@ -12,14 +12,22 @@ import (
 // HostName stands for the engine's host in a group. No container or service can have that name.
 //
 // The host gets no rules, because a mistake there could lock the user out. Instead, the containers of the other groups
-// match all of its addresses. That includes the gateways, from which calls to a published port of localhost arrive. So
-// the fault applies in only one direction.
+// match all of its addresses. That includes the gateways, from which calls to a published port of localhost arrive. Those
+// containers also apply the host's side of the fault, to the packets that they send to it.
 const HostName = "@host"
 
 // hostGroup returns the index of the group that has the host, or -1.
 func (r Request) hostGroup() int {
 	return slices.IndexFunc(r.Groups, func(names []string) bool { return slices.Contains(names, HostName) })
 }
+
+// affects reports whether the packets from one group to another meet the fault.
+func (r Request) affects(from, to int) bool {
+	return from >= 0 && to >= 0 && from != to && (from < to || !r.OneWay)
+}
+
+// affectsHost reports whether any packets to the host meet the fault.
+func (r Request) affectsHost() bool { return r.hostGroup() > 0 || (r.hostGroup() == 0 && !r.OneWay) }
 
 func withoutHost(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == HostName })
@@ -33,9 +41,6 @@ func (r Request) validateHost() error {
 		return errors.New(HostName + " is named twice: name it in only one group")
 	case len(containers) == 0:
 		return errors.New("name the containers to cut the host off from, as in: db " + HostName)
-	case r.OneWay && r.hostGroup() > 0:
-		return errors.New("packets to " + HostName + " cannot be affected, because the host gets no rules: " +
-			"put it in the first group, or omit --one-way")
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 	"time"
 )
 
@@ -87,7 +86,7 @@ func (p *Partition) updatePeers(ctx context.Context, i int) error {
 	if s.helper == nil || s.outdated {
 		return nil
 	}
-	if s.applied && slices.Equal(s.peers, p.peers(i)) {
+	if s.applied && s.peers.equal(p.peers(i)) {
 		return nil
 	}
 	// A canceled order would detach a helper that still has rules, and a tied one would then exit.

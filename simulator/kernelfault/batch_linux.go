@@ -83,16 +83,15 @@ func (b *batch) deleteTable(f family) {
 	b.nft("remove the table", unix.NFT_MSG_DELTABLE, 0, f, text(unix.NFTA_TABLE_NAME, b.table))
 }
 
-// addChain makes a chain, a base chain when hook is not nil.
-func (b *batch) addChain(f family, name string, hook *uint32) {
-	attrs := []netlink.Attribute{text(unix.NFTA_CHAIN_TABLE, b.table), text(unix.NFTA_CHAIN_NAME, name)}
-	if hook != nil {
-		priority := int32(hookPriority)
-		attrs = append(attrs,
-			nest(unix.NFTA_CHAIN_HOOK, number(unix.NFTA_HOOK_HOOKNUM, *hook), number(unix.NFTA_HOOK_PRIORITY, uint32(priority))),
-			text(unix.NFTA_CHAIN_TYPE, "filter"))
-	}
+// addChain makes a chain that rules can jump to, unless attrs give it a hook.
+func (b *batch) addChain(f family, name string, attrs ...netlink.Attribute) {
+	attrs = append(attrs, text(unix.NFTA_CHAIN_TABLE, b.table), text(unix.NFTA_CHAIN_NAME, name))
 	b.nft("create the chain "+name, unix.NFT_MSG_NEWCHAIN, unix.NLM_F_CREATE, f, attrs...)
+}
+
+func (b *batch) addHookedChain(f family, name string, hook uint32, priority int32) {
+	b.addChain(f, name, text(unix.NFTA_CHAIN_TYPE, "filter"),
+		nest(unix.NFTA_CHAIN_HOOK, number(unix.NFTA_HOOK_HOOKNUM, hook), number(unix.NFTA_HOOK_PRIORITY, uint32(priority))))
 }
 
 // flushChain removes a chain's rules.

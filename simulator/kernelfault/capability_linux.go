@@ -31,11 +31,11 @@ const probeTable = "heartbeat_probe"
 func probe(ns int, f family, exprs ...expr.Any) error {
 	b := newBatch(probeTable)
 	b.addTable(f)
-	b.addChain(f, chainUDP, nil)
+	b.addChain(f, chainIn)
 	b.addSet(f, setName(0), keyTypeIPv4, 4, "")
 	b.addElements(f, setName(0), [][]byte{{192, 0, 2, 1}}, 1000)
 	if len(exprs) > 0 {
-		b.addRule(f, chainUDP, "create a rule", exprs...)
+		b.addRule(f, chainIn, "create a rule", exprs...)
 	}
 	b.deleteTable(f)
 	c, err := dial(ns)
@@ -44,18 +44,6 @@ func probe(ns int, f family, exprs ...expr.Any) error {
 	}
 	defer func() { _ = c.Close() }()
 	return b.commit(c)
-}
-
-// duplicateRule sends a copy to the address in the register.
-func duplicateRule(f family) []expr.Any {
-	length := uint32(4)
-	if f == v6 {
-		length = 16
-	}
-	return []expr.Any{
-		&expr.Payload{DestRegister: regAddress, Base: expr.PayloadBaseNetworkHeader, Offset: 16, Len: length},
-		&expr.Dup{RegAddr: regAddress},
-	}
 }
 
 // supported finds out whether the kernel lacks what a fault needs.
@@ -68,13 +56,15 @@ func (s *standing) supported(ns int) error {
 			return &UnsupportedError{Missing: "random numbers in nftables (for loss)", Reason: err}
 		}
 	}
-	if s.Effect.Duplicate > 0 {
-		if err := probe(ns, s.family(), duplicateRule(s.family())...); err != nil {
-			return &UnsupportedError{Missing: "packet duplication in nftables (for duplicate)", Reason: err}
+	replaces := s.Outbound && (s.Effect.rejects() || s.Effect.shapes())
+	if s.Effect.Duplicate > 0 || replaces {
+		if err := probe(ns, s.family(), sendCopy(s.family(), duplicate)...); err != nil {
+			const missing = "packet duplication in nftables (for duplicate, and to reject or delay outbound packets)"
+			return &UnsupportedError{Missing: missing, Reason: err}
 		}
 	}
 	if s.Effect.shapes() && s.family() == v6 {
-		if err := probe(ns, v6, queueTarget(0)); err != nil {
+		if err := probe(ns, v6, queueTarget(0, true)); err != nil {
 			return &UnsupportedError{Missing: "NFQUEUE for IPv6 (for delay, jitter, reorder and rate)", Reason: err}
 		}
 	}
@@ -106,12 +96,12 @@ func Capabilities(namespace int) []Capability {
 	add("nftables IPv6", "faults of IPv6 peers", "the same for IPv6", probe(ns, v6))
 	// Scripts know the capability by this name, although the rules use `meta random`.
 	add("numgen", "loss, duplicate", "random numbers in rules", probe(ns, v4, draw(0.5)...))
-	add("dup", "duplicate", "duplication of outbound packets", probe(ns, v4, duplicateRule(v4)...))
-	add("dup IPv6", "duplicate, IPv6 peers", "duplication of outbound packets", probe(ns, v6, duplicateRule(v6)...))
-	rule, err := queueRule(ns, 0)
+	add("dup", "duplicate", "duplication of outbound packets", probe(ns, v4, sendCopy(v4, duplicate)...))
+	add("dup IPv6", "duplicate, IPv6 peers", "duplication of outbound packets", probe(ns, v6, sendCopy(v6, duplicate)...))
+	rule, err := queueRule(ns)
 	how := "using the nftables queue expression"
 	if err == nil {
-		if _, borrowed := rule[0].(*expr.Target); borrowed {
+		if _, borrowed := rule(0, true).(*expr.Target); borrowed {
 			how = "using the iptables NFQUEUE target, because the kernel has no nftables queue expression"
 		}
 	}

@@ -118,6 +118,9 @@ func compare(t *testing.T, h host, table *Table, model map[string]Fault) {
 		t.Fatalf("%d sets for %d faults", n, len(model))
 	}
 	wantRules := 0
+	if table.ipv6 {
+		wantRules = len(hookedChains) // each accepts neighbor discovery
+	}
 	for _, f := range model {
 		protocols := 1
 		if f.Only == "" {
@@ -152,7 +155,7 @@ func countRules(t *testing.T, h host, table *Table) int {
 	}
 	n := 0
 	for _, chain := range chains {
-		if chain.Table.Name != table.name || chain.Name == chainIn || chain.Name == chainHold {
+		if chain.Table.Name != table.name || chain.Name == chainDiscard || chain.Name == chainHold {
 			continue
 		}
 		got, err := c.GetRules(chain.Table, chain)

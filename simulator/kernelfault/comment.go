@@ -9,7 +9,7 @@ import (
 
 // comment is how a fault stands in the kernel beside its peers and its time to
 // live, which the set keeps itself: words for the eyes of whoever runs
-// `nft list ruleset`. At its longest it has 241 bytes, of the 246 that a set's
+// `nft list ruleset`. At its longest it has all of the 246 bytes that a set's
 // user data leaves room for.
 func (f Fault) comment() string {
 	var b strings.Builder
@@ -23,6 +23,7 @@ func (f Fault) comment() string {
 	span := func(d time.Duration) string { return strconv.FormatInt(int64(d), 10) }
 	e := f.Effect
 	word(f.Only != "", "only", string(f.Only))
+	word(f.Outbound, "to", "1")
 	word(e.Cut, "cut", "1")
 	word(e.Reject, "reject", "1")
 	word(e.Reset, "reset", "1")
@@ -50,6 +51,8 @@ func parseComment(s string) (Fault, error) {
 			f.ID = value
 		case "only":
 			f.Only = Protocol(value)
+		case "to":
+			f.Outbound, err = strconv.ParseBool(value)
 		case "cut":
 			e.Cut, err = strconv.ParseBool(value)
 		case "reject":

@@ -9,15 +9,13 @@
 // name of the family ip6. `nft list ruleset` shows it:
 //
 //	chain in  { type filter hook prerouting priority -310
-//	            meta l4proto udp jump udp; meta l4proto tcp jump tcp }
-//	chain udp { ip saddr @f1 drop                                     # cut
-//	            ip saddr @f2 meta random & MASK < N drop              # loss
-//	            ip saddr @f3 jump hold }                              # delay, jitter, reorder, rate
-//	chain tcp { likewise }
-//	chain other { likewise, for the remaining protocols }
+//	            meta l4proto udp ip saddr @f1 drop                          # cut
+//	            meta l4proto udp ip saddr @f2 meta random & MASK < N drop   # loss
+//	            meta l4proto udp ip saddr @f3 jump hold                     # delay, jitter, reorder, rate
+//	            likewise for TCP, and for the remaining protocols }
 //	chain hold { queue num Q bypass }
 //	chain out { type filter hook output priority -310
-//	            ip daddr @f4 meta random ... dup to ip daddr }        # duplicate
+//	            ip daddr @f4 meta random ... dup to ip daddr }              # duplicate
 //	set f1    { elements with a timeout; comment "id=cut-1 cut=1" }
 //
 // Each fault has a set of its own, which holds its peers, and rules that look
@@ -27,7 +25,7 @@
 // owner clears it away within a second or so. The set's comment says what the
 // fault is, so that [List] can read all from the kernel, whoever owns it.
 // A fault that is limited to ports has them in a second set, such as f1-ports.
-// With [Config.Count], its packets first visit the chain count, which has a counter.
+// With [Config.Count], its packets are counted in a chain of an earlier priority.
 //
 // A [Table.Change] is one netlink transaction: the sets of new faults, all rules
 // anew, and the removal of the sets that are no longer needed. It takes about
@@ -35,6 +33,7 @@
 //
 // Drops happen before connection tracking and are silent. On the output hook
 // they would give the sender an error, EPERM, which no real network does.
+// outbound_linux.go explains how [Fault.Outbound] avoids that.
 //
 // # The lease
 //
@@ -97,6 +96,9 @@ type Fault struct {
 	// Peers are the addresses whose packets are concerned, at least one and all
 	// of one family.
 	Peers []netip.Addr `json:"peers"`
+	// Outbound makes this the fault that the peers would have for this namespace, if they could be given rules. It
+	// affects the packets that are sent to them, and duplicates those from them. The fault agent does not offer it.
+	Outbound bool `json:"-"`
 	// Only restricts the fault to one protocol.
 	Only Protocol `json:"only,omitempty"`
 	// Ports restricts the fault to the UDP and TCP packets whose source or destination port is listed, so it covers

@@ -28,15 +28,16 @@ type standing struct {
 
 // flow is one direction of a TCP connection, or of an exchange over UDP.
 type flow struct {
-	source         netip.Addr
-	ports          uint32
-	destinationEnd byte // of the address: a host may have several
+	peer     netip.Addr
+	ports    uint32
+	localEnd byte // of the address: a host may have several
+	outbound bool
 }
 
 // packet is what must be known of a packet to hold it.
 type packet struct {
 	id       uint32
-	source   netip.Addr
+	peer     netip.Addr
 	protocol Protocol
 	size     int // of the payload of UDP or TCP, in bytes
 	flow     flow
@@ -86,12 +87,12 @@ func (h *holder) add(p packet, now time.Time) bool {
 		return false
 	}
 	departs, delay := now, time.Duration(0)
-	for _, s := range h.faults[p.source] {
+	for _, s := range h.faults[p.peer] {
 		if !s.affects(p) || !now.Before(s.ends) {
 			continue
 		}
 		if s.Effect.Rate > 0 {
-			l := line{s, p.source}
+			l := line{s, p.peer}
 			free := h.free[l]
 			if p.protocol == UDP && free.Sub(now).Seconds()*float64(s.Effect.Rate)/8 > queueBytes {
 				return false

@@ -33,8 +33,8 @@ func TestHolder(t *testing.T) {
 	fault := func(only Protocol, e Effect) *standing {
 		return &standing{Fault: Fault{Peers: []netip.Addr{peer}, Only: only, Effect: e}, ends: begin.Add(time.Minute)}
 	}
-	udp := packet{source: peer, protocol: UDP, size: 1000}
-	tcp := packet{source: peer, protocol: TCP, size: 1000, flow: flow{source: peer, ports: 1}}
+	udp := packet{peer: peer, protocol: UDP, size: 1000}
+	tcp := packet{peer: peer, protocol: TCP, size: 1000, flow: flow{peer: peer, ports: 1}}
 	tcp2 := tcp
 	tcp2.flow.ports = 2
 	ended := fault("", Effect{Delay: time.Second})
@@ -46,7 +46,7 @@ func TestHolder(t *testing.T) {
 		want    []int // milliseconds
 	}{
 		{"nothing", nil, []packet{udp}, []int{0}},
-		{"delay", []*standing{fault("", Effect{Delay: 5e6})}, []packet{udp, tcp, {source: other, protocol: UDP}}, []int{5, 5, 0}},
+		{"delay", []*standing{fault("", Effect{Delay: 5e6})}, []packet{udp, tcp, {peer: other, protocol: UDP}}, []int{5, 5, 0}},
 		{"delays add up", []*standing{fault("", Effect{Delay: 5e6}), fault(UDP, Effect{Delay: 7e6})}, []packet{udp, tcp}, []int{12, 5}},
 		{"one has ended", []*standing{ended, fault("", Effect{Delay: 5e6})}, []packet{udp}, []int{5}},
 		{"reorder spares streams", []*standing{fault("", Effect{Delay: 5e6, Reorder: 1})}, []packet{udp, tcp}, []int{0, 5}},
@@ -55,7 +55,7 @@ func TestHolder(t *testing.T) {
 		{"the lowest rate", []*standing{fault("", Effect{Rate: 800_000}), fault("", Effect{Rate: 8_000_000})}, []packet{udp, udp}, []int{10, 20}},
 		{"a rate for streams", []*standing{fault(TCP, Effect{Rate: 800_000})}, []packet{udp, tcp, tcp}, []int{0, 10, 20}},
 		{"a full line drops packets, not streams", []*standing{fault("", Effect{Rate: 8_000_000})},
-			[]packet{{source: peer, protocol: UDP, size: 70_000}, udp, tcp}, []int{70, -1, 71}},
+			[]packet{{peer: peer, protocol: UDP, size: 70_000}, udp, tcp}, []int{70, -1, 71}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := newHolder()
@@ -121,7 +121,7 @@ func TestJitterIsEven(t *testing.T) {
 	h.set([]*standing{{Fault: Fault{Peers: []netip.Addr{peer}, Effect: Effect{Delay: 100e6, Jitter: 50e6}}, ends: begin.Add(time.Minute)}})
 	const packets = 8000
 	for i := range packets {
-		h.add(packet{id: uint32(i), source: peer, protocol: UDP}, begin)
+		h.add(packet{id: uint32(i), peer: peer, protocol: UDP}, begin)
 	}
 	// Each tenth of the range gets its share, within five standard deviations.
 	before := 0
@@ -175,14 +175,14 @@ func TestParseQueued(t *testing.T) {
 		want packet
 		bad  bool
 	}{
-		{"UDP", queued(9, 0, ipv4(17, 0, make([]byte, 108)...)), packet{id: 9, source: four, protocol: UDP, size: 100, flow: flow{source: four, destinationEnd: 2}}, false},
-		{"long UDP", queued(9, 1028, ipv4(17, 0, make([]byte, 108)...)), packet{id: 9, source: four, protocol: UDP, size: 1000, flow: flow{source: four, destinationEnd: 2}}, false},
-		{"later fragment", queued(9, 0, ipv4(17, 100, make([]byte, 100)...)), packet{id: 9, source: four, protocol: UDP, size: 100, flow: flow{source: four, destinationEnd: 2}}, false},
-		{"TCP", queued(9, 60000, ipv4(6, 0, tcpHeader...)), packet{id: 9, source: four, protocol: TCP, size: 60000 - 52, flow: flow{four, 0x01020304, 2}}, false},
-		{"UDP6", queued(9, 148, ipv6(17)), packet{id: 9, source: six, protocol: UDP, size: 100, flow: flow{source: six, destinationEnd: 2}}, false},
+		{"UDP", queued(9, 0, ipv4(17, 0, make([]byte, 108)...)), packet{id: 9, peer: four, protocol: UDP, size: 100, flow: flow{peer: four, localEnd: 2}}, false},
+		{"long UDP", queued(9, 1028, ipv4(17, 0, make([]byte, 108)...)), packet{id: 9, peer: four, protocol: UDP, size: 1000, flow: flow{peer: four, localEnd: 2}}, false},
+		{"later fragment", queued(9, 0, ipv4(17, 100, make([]byte, 100)...)), packet{id: 9, peer: four, protocol: UDP, size: 100, flow: flow{peer: four, localEnd: 2}}, false},
+		{"TCP", queued(9, 60000, ipv4(6, 0, tcpHeader...)), packet{id: 9, peer: four, protocol: TCP, size: 60000 - 52, flow: flow{peer: four, ports: 0x01020304, localEnd: 2}}, false},
+		{"UDP6", queued(9, 148, ipv6(17)), packet{id: 9, peer: six, protocol: UDP, size: 100, flow: flow{peer: six, localEnd: 2}}, false},
 		{"UDP6 behind extensions", queued(9, 0, ipv6(0, append([]byte{44, 0, 0, 0, 0, 0, 0, 0, 17, 0, 0, 1, 0, 0, 0, 0}, make([]byte, 108)...)...)),
-			packet{id: 9, source: six, protocol: UDP, size: 100, flow: flow{source: six, destinationEnd: 2}}, false},
-		{"ICMP", queued(9, 0, ipv4(1, 0)), packet{id: 9, source: four, protocol: otherProtocols, flow: flow{source: four, destinationEnd: 2}}, false},
+			packet{id: 9, peer: six, protocol: UDP, size: 100, flow: flow{peer: six, localEnd: 2}}, false},
+		{"ICMP", queued(9, 0, ipv4(1, 0)), packet{id: 9, peer: four, protocol: otherProtocols, flow: flow{peer: four, localEnd: 2}}, false},
 		{"short", queued(9, 0, []byte{0x45}), packet{id: 9}, true},
 		{"long header", queued(9, 0, append([]byte{0x4f}, ipv4(17, 0)[1:]...)), packet{id: 9}, true},
 		{"short IPv6", queued(9, 0, []byte{0x60, 0}), packet{id: 9}, true},
@@ -206,7 +206,7 @@ func FuzzQueued(f *testing.F) {
 	f.Add(queued(1, 0, nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, err := parseQueued(data)
-		if err == nil && (p.size < 0 || !p.source.IsValid() || p.protocol == "") {
+		if err == nil && (p.size < 0 || !p.peer.IsValid() || p.protocol == "") {
 			t.Errorf("%x is read as %+v", data, p)
 		}
 	})

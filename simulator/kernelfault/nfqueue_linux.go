@@ -38,6 +38,9 @@ const (
 	verdictAccept = 1
 )
 
+// unboundQueue has no listener. bind stays below it, and other programs count from 0.
+const unboundQueue = 65531
+
 // copyRange is how much of each packet the kernel shows us: the headers, with
 // options.
 const copyRange = 128
@@ -47,7 +50,7 @@ const copyRange = 128
 type queue struct {
 	conn   *conn
 	number uint16
-	rule   []expr.Any
+	rule   queueExpr
 	done   sync.WaitGroup
 
 	mu      sync.Mutex // guards all below
@@ -77,7 +80,7 @@ func newQueue(ns int) (*queue, error) {
 		_ = c.Close()
 		return nil, err
 	}
-	if q.rule, err = queueRule(ns, q.number); err != nil {
+	if q.rule, err = queueRule(ns); err != nil {
 		_ = c.Close()
 		return nil, err
 	}
@@ -125,34 +128,47 @@ func (q *queue) configure(attrs ...netlink.Attribute) error {
 	return err
 }
 
+// queueExpr sends packets to a queue. If nobody listens there, they pass with bypass, and are dropped without.
+type queueExpr func(number uint16, bypass bool) expr.Any
+
 // queueRule finds out how this kernel's nftables sends packets to a queue: by
-// itself, or by what it borrows from iptables. Either way packets pass when
-// nobody listens any more.
-func queueRule(ns int, number uint16) ([]expr.Any, error) {
-	own := []expr.Any{&expr.Queue{Num: number, Total: 1, Flag: expr.QueueFlagBypass}}
-	errOwn := probe(ns, v4, own...)
+// itself, or by what it borrows from iptables.
+func queueRule(ns int) (queueExpr, error) {
+	errOwn := probe(ns, v4, queueOwn(0, true))
 	if errOwn == nil {
-		return own, nil
+		return queueOwn, nil
 	}
-	borrowed := []expr.Any{queueTarget(number)}
-	errBorrowed := probe(ns, v4, borrowed...)
+	errBorrowed := probe(ns, v4, queueTarget(0, true))
 	if errBorrowed == nil {
-		return borrowed, nil
+		return queueTarget, nil
 	}
 	return nil, fmt.Errorf("cannot create a queue rule: nftables queue expression: %w; iptables NFQUEUE target: %w", errOwn, errBorrowed)
 }
 
+func queueOwn(number uint16, bypass bool) expr.Any {
+	queue := &expr.Queue{Num: number, Total: 1}
+	if bypass {
+		queue.Flag = expr.QueueFlagBypass
+	}
+	return queue
+}
+
 // queueTarget is struct xt_NFQ_info_v3: the number, how many queues, and the
 // flag for bypassing, padded to 8 bytes.
-func queueTarget(number uint16) expr.Any {
+func queueTarget(number uint16, bypass bool) expr.Any {
+	var flags uint16
+	if bypass {
+		flags = 1
+	}
 	info := binary.NativeEndian.AppendUint16(nil, number)
 	info = binary.NativeEndian.AppendUint16(info, 1)
-	info = binary.NativeEndian.AppendUint16(info, 1)
+	info = binary.NativeEndian.AppendUint16(info, flags)
 	unknown := xt.Unknown(append(info, 0, 0))
 	return &expr.Target{Name: "NFQUEUE", Rev: 3, Info: &unknown}
 }
 
-func (q *queue) divert() []expr.Any { return q.rule }
+func (q *queue) divert() []expr.Any  { return []expr.Any{q.rule(q.number, true)} }
+func (q *queue) discard() []expr.Any { return []expr.Any{q.rule(unboundQueue, false)} }
 
 func (q *queue) set(faults []*standing) {
 	q.mu.Lock()

@@ -13,6 +13,9 @@ const (
 	nfqaCapLen       = 13
 )
 
+// hookOutput is NF_INET_LOCAL_OUT.
+const hookOutput = 3
+
 // Protocol numbers and extension headers of IP.
 const (
 	protoHopByHop    = 0
@@ -42,8 +45,9 @@ func parseQueued(body []byte) (packet, error) {
 		}
 		value := data[4:length]
 		switch typ := binary.NativeEndian.Uint16(data[2:]) & 0x3fff; {
-		case typ == nfqaPacketHeader && len(value) >= 4:
+		case typ == nfqaPacketHeader && len(value) >= 7: // the ID, the link's protocol and the hook
 			p.id = binary.BigEndian.Uint32(value)
+			p.flow.outbound = value[6] == hookOutput
 		case typ == nfqaPayload:
 			payload = value
 		case typ == nfqaCapLen && len(value) >= 4:
@@ -71,20 +75,27 @@ func (p *packet) parseIP(b []byte, size int) error {
 		}
 		protocol = b[9]
 		first = binary.BigEndian.Uint16(b[6:])&0x1fff == 0
-		p.source = netip.AddrFrom4([4]byte(b[12:16]))
-		p.flow.destinationEnd = b[19]
+		p.setAddresses(b[12:16], b[16:20])
 	case 6:
 		if len(b) < 40 {
 			return errShort
 		}
-		p.source = netip.AddrFrom16([16]byte(b[8:24]))
-		p.flow.destinationEnd = b[39]
+		p.setAddresses(b[8:24], b[24:40])
 		protocol, header, first = skipExtensions(b)
 	default:
 		return errors.New("the packet is neither IPv4 nor IPv6")
 	}
-	p.flow.source = p.source
 	return p.parseTransport(protocol, b[min(header, len(b)):], size-header, first)
+}
+
+func (p *packet) setAddresses(source, destination []byte) {
+	peer, local := source, destination
+	if p.flow.outbound {
+		peer, local = destination, source
+	}
+	p.peer, _ = netip.AddrFromSlice(peer)
+	p.flow.peer = p.peer
+	p.flow.localEnd = local[len(local)-1]
 }
 
 // skipExtensions returns the protocol that an IPv6 packet carries, where its

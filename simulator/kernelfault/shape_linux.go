@@ -12,6 +12,8 @@ import (
 type shaper interface {
 	// divert is the end of a rule that hands a packet to the shaper.
 	divert() []expr.Any
+	// discard is the end of a rule that drops a packet without an error for its sender.
+	discard() []expr.Any
 	// set replaces the faults that packets are delayed for, from the next
 	// packet on.
 	set(faults []*standing)
@@ -26,19 +28,11 @@ func openShaper(ns int) (shaper, error) {
 	q, err := newQueue(ns)
 	if err != nil {
 		return nil, &UnsupportedError{
-			Missing: "a way to delay packets (for delay, jitter, reorder and rate): neither NFQUEUE nor netem",
+			Missing: "a way to delay packets (for delay, jitter, reorder, rate and outbound faults): neither NFQUEUE nor netem",
 			Reason:  errors.Join(err, errors.New("netem is not supported")),
 		}
 	}
 	return q, nil
-}
-
-// divert is the rule that leads to the shaper; nil when there is none.
-func (t *Table) divert() []expr.Any {
-	if t.shaper == nil {
-		return nil
-	}
-	return t.shaper.divert()
 }
 
 // shape makes the shaper ready for faults; it fails, and changes nothing, when
@@ -48,7 +42,8 @@ func (t *Table) shape(faults []*standing) error {
 		t.shaper.set(faults)
 		return nil
 	}
-	if slices.ContainsFunc(faults, func(s *standing) bool { return s.Effect.shapes() }) {
+	needsQueue := func(s *standing) bool { return s.Effect.shapes() || (s.Outbound && !s.Effect.OnlyDuplicates()) }
+	if slices.ContainsFunc(faults, needsQueue) {
 		return t.flat
 	}
 	return nil

@@ -33,7 +33,7 @@ type Table struct {
 	log    zerolog.Logger
 	name   string
 	ns     int  // a file descriptor of our own
-	counts bool // it has chainCount
+	counts bool // it has counters
 
 	mu     sync.Mutex // guards all below; held during a transaction
 	conn   *conn      // nil after a failure, until the next use
@@ -93,7 +93,7 @@ func (t *Table) open() error {
 	}
 	b := newBatch(t.name)
 	t.shaper, t.flat = openShaper(t.ns)
-	b.addSkeleton(v4, t.divert(), t.counts)
+	b.addSkeleton(v4, t.shaper, t.counts)
 	b.addSet(v4, leaseSet, keyTypeInteger, 4, "")
 	t.renew(b)
 	if err := t.commit(b); err != nil {
@@ -205,7 +205,7 @@ func (t *Table) plan(next map[string]*standing, faults []*standing) (*batch, boo
 	b := newBatch(t.name)
 	ipv6 := t.ipv6
 	if !ipv6 && slices.ContainsFunc(faults, func(s *standing) bool { return s.family() == v6 }) {
-		b.addSkeleton(v6, t.divert(), t.counts)
+		b.addSkeleton(v6, t.shaper, t.counts)
 		ipv6 = true
 	}
 	for _, s := range faults {

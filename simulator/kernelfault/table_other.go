@@ -30,6 +30,9 @@ func (t *Table) Dropped() uint64 { return 0 }
 // Packets fails with an *UnsupportedError.
 func (t *Table) Packets() (uint64, error) { return 0, unsupported() }
 
+// OutboundPackets fails with an *UnsupportedError.
+func (t *Table) OutboundPackets() (uint64, error) { return 0, unsupported() }
+
 // Close does nothing.
 func (t *Table) Close() error { return nil }
 

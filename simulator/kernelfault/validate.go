@@ -126,6 +126,8 @@ func (e Effect) check() []error {
 // OnlyDuplicates reports whether the effect leaves received packets alone, and changes only those that are sent.
 func (e Effect) OnlyDuplicates() bool { return e.Duplicate > 0 && e == Effect{Duplicate: e.Duplicate} }
 
+func (e Effect) rejects() bool { return e.Reject || e.Reset }
+
 // shapes tells whether packets must be held for the effect.
 func (e Effect) shapes() bool { return e.Delay > 0 || e.Rate > 0 }
 
@@ -137,9 +139,9 @@ func (f Fault) concerns(p Protocol) bool {
 	return f.Only == "" || f.Only == All || f.Only == p
 }
 
-// affects reports whether a fault applies to a packet from one of its peers.
+// affects reports whether a fault applies to a packet from or to one of its peers.
 func (f Fault) affects(p packet) bool {
-	if !f.concerns(p.protocol) {
+	if f.Outbound != p.flow.outbound || !f.concerns(p.protocol) {
 		return false
 	}
 	source, destination := uint16(p.flow.ports>>16), uint16(p.flow.ports)

@@ -71,8 +71,9 @@ func TestValidate(t *testing.T) {
 
 // longest is the fault with the longest comment.
 func longest() Fault {
-	return Fault{ID: strings.Repeat("x", 32), Only: UDP, Effect: Effect{
-		Cut: true, Loss: 1.2345678901234567e-105, Duplicate: 1.2345678901234567e-105, Delay: MaxDelay - 1, Jitter: MaxDelay - 1,
+	return Fault{ID: strings.Repeat("x", 32), Only: UDP, Outbound: true, Effect: Effect{
+		Cut: true, Reject: true, Reset: true,
+		Loss: 1.2345678901234567e-105, Duplicate: 1.2345678901234567e-105, Delay: MaxDelay - 1, Jitter: MaxDelay - 1,
 		Reorder: 1.2345678901234567e-105, Rate: math.MaxInt64,
 	}}
 }

@@ -137,7 +137,11 @@ func (a *app) listFaults(c *cli.Context) error {
 			owner = "dead"
 		}
 		for _, f := range o.Faults {
-			t.add(plain(clean(f.ID)), plain(peerList(f.Peers)), plain(effectText(f.Fault)), plain(timeLeft(f.Remaining)), plain(owner))
+			peers := peerList(f.Peers)
+			if f.Outbound {
+				peers = "here, to " + peers
+			}
+			t.add(plain(clean(f.ID)), plain(peers), plain(effectText(f.Fault)), plain(timeLeft(f.Remaining)), plain(owner))
 		}
 	}
 	switch {

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
 	"heartbeat/cmd/heartbeat/internal/base/childproc"
@@ -26,8 +27,9 @@ const (
 )
 
 // partitionDuring runs a command while the partition is active, and heals it afterward. A command that succeeds
-// although the partition has not held does not count as a success. With timed, the user has chosen when it ends.
-func (a *app) partitionDuring(ctx context.Context, host *containerfault.Host, p *containerfault.Partition, command []string, timed bool) error {
+// although the partition has not held, or has met no packet, does not count as a success.
+func (a *app) partitionDuring(c *cli.Context, host *containerfault.Host, p *containerfault.Partition, command []string) error {
+	ctx, timed := c.Context, c.IsSet("for")
 	running, exited := context.WithCancel(ctx)
 	result := make(chan error, 1)
 	go func() {
@@ -52,6 +54,9 @@ func (a *app) partitionDuring(ctx context.Context, host *containerfault.Host, p 
 		return status(shellCode(exit))
 	case failed:
 		return &failure{code: shellCode(exit), err: problem}
+	case outcome == nil && problem == nil && metNoPacket(p.Counts) && !c.Bool("allow-no-traffic"):
+		return errors.New("the command succeeded, but no packet met the fault, so it has tested nothing: " +
+			"name the groups that its traffic flows between, or pass --allow-no-traffic if it should send none")
 	}
 	return errors.Join(outcome, problem)
 }

@@ -11,10 +11,9 @@ import (
 func TestPartitionEffectIsWhatPacketsMeet(t *testing.T) {
 	type effect = kernelfault.Effect
 	for want, r := range map[string]containerfault.Request{
-		"cut":              {Effect: effect{Cut: true, Delay: time.Second}},
-		"reject":           {Effect: effect{Reject: true, Delay: time.Second}},
-		"delay 1s one way": {Effect: effect{Delay: time.Second}, Groups: [][]string{{"db"}, {"@host"}}},
-		"delay 1s each way, but one way with @host": {Effect: effect{Delay: time.Second}, Groups: [][]string{{"db"}, {"app", "@host"}}},
+		"cut":                             {Effect: effect{Cut: true, Delay: time.Second}},
+		"reject":                          {Effect: effect{Reject: true, Delay: time.Second}},
+		"delay 1s each way":               {Effect: effect{Delay: time.Second}, Groups: [][]string{{"db"}, {"@host"}}},
 		"delay 1s":                        {Effect: effect{Delay: time.Second}, OneWay: true},
 		"duplicate 5% of UDP each way":    {Effect: effect{Duplicate: 0.05}},
 		"loss 5% each way (udp, port 53)": {Effect: effect{Loss: 0.05}, Only: kernelfault.UDP, Ports: []uint16{53}},

@@ -101,7 +101,11 @@ func (b *boxes) start(service, network string) string {
 }
 
 func (b *boxes) namespace(container string) (netns.NsHandle, error) {
-	return netns.GetFromPath(b.proc + "/" + b.docker("inspect", "-f", "{{.State.Pid}}", container) + "/ns/net")
+	return netns.GetFromPath(b.namespacePath(container))
+}
+
+func (b *boxes) namespacePath(container string) string {
+	return b.proc + "/" + b.docker("inspect", "-f", "{{.State.Pid}}", container) + "/ns/net"
 }
 
 func (b *boxes) engineSocket() string {

@@ -31,7 +31,7 @@ func TestPartitionIsExact(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *boxes){
 		"states": testContainerStates, "project": testProjectChoice, "delay": testDelayAndItsLimit,
 		"ports": testPorts, "restarts": testSurvivingRestarts, "tcp": testEngineOverTCP,
-		"counts": testCounts, "vip": testVirtualIP,
+		"counts": testCounts, "vip": testVirtualIP, "missed": testMissedFault, "twins": testProjectsOfOneFile,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -113,10 +113,19 @@ func testProjectChoice(t *testing.T, mine *boxes) {
 	elsewhere.refuses(db+" --for 5m", "several Compose projects")
 	cuts(mine, db, 0)
 
-	t.Log("a CI runner in the other project cuts the project whose file it finds")
-	runner := other.create("runner", "none", "/heartbeat fault partition "+db+" --for 5m --detach", "--rm",
-		"-v", mine.engineSocket()+":/var/run/docker.sock", "-v", mine.root+":"+mine.root+":ro", "-w", mine.root)
-	wantIn(t, other.docker("start", "--attach", runner), "in the Compose project "+mine.name)
+	t.Log("a CI runner cuts the project whose file it finds, unless its own project has the service too")
+	runIn := func(b *boxes) (string, error) {
+		runner := b.create("runner", "none", "/heartbeat fault partition "+db+" --for 5m --detach", "--rm",
+			"-v", mine.engineSocket()+":/var/run/docker.sock", "-v", mine.root+":"+mine.root+":ro", "-w", mine.root)
+		return b.run(time.Minute, "docker", "start", "--attach", runner)
+	}
+	_, err := runIn(other)
+	wantIn(t, fmt.Sprint(err), "several Compose projects")
+	out, err := runIn(newBoxes(t, mine.image, "ci"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantIn(t, out, "in the Compose project "+mine.name)
 	sockets[0][0].delivers(sockets[0][1], 0)
 	sockets[1][0].delivers(sockets[1][1], 5)
 	wantIn(t, mine.must(time.Minute, program, "fault", "clear", "--containers", "--project", mine.name),
@@ -131,6 +140,52 @@ func testProjectChoice(t *testing.T, mine *boxes) {
 	sockets[1][0].delivers(sockets[1][1], 5)
 	cuts(&below, db+" --project "+other.name, 1)
 	cuts(&below, other.container(app), 1)
+}
+
+// testProjectsOfOneFile has a development project and a test project that were started from the same Compose file.
+func testProjectsOfOneFile(t *testing.T, test *boxes) {
+	dev, db := newBoxes(t, test.image, "dev"), fmt.Sprint("twin", os.Getpid()) // only these two projects have it
+	var sockets [2][2]socket
+	for i, b := range []*boxes{test, dev} {
+		network := b.network("")
+		for k, service := range []string{db, "app"} {
+			container := b.create(service, network, idle, "--label=com.docker.compose.project.working_dir="+test.root)
+			sockets[i][k] = b.socket(b.docker("start", container), network, 0)
+		}
+	}
+	for name, content := range map[string]string{
+		"compose.yaml": "name: ${HB_STACK:?required}\nservices: {app: {}, " + db + ": {}}\n",
+		".env":         "HB_STACK=" + dev.name + "\nURL=$HB_NOT_SET\n",
+		".env.test":    "HB_STACK=" + test.name + "\n",
+	} {
+		if err := os.WriteFile(filepath.Join(test.root, name), []byte(content), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cutsTest := func(output string) {
+		t.Helper()
+		if !strings.Contains(output, "in the Compose project "+test.name) || strings.Contains(output, "HB_NOT_SET") {
+			t.Errorf("the output is:\n%s", output)
+		}
+		sockets[0][0].delivers(sockets[0][1], 0)
+		sockets[1][0].delivers(sockets[1][1], 5)
+	}
+	shell := *test
+	shell.env = []string{"COMPOSE_PROJECT_NAME="}
+	shell.refuses(db+" --for 5m", "several Compose projects", "--project")
+	for _, variable := range []string{"COMPOSE_ENV_FILES=.env.test", "HB_STACK=" + test.name} {
+		shell.env = []string{"COMPOSE_PROJECT_NAME=", variable}
+		fault := shell.partition(db + " --for 5m")
+		cutsTest(fault.out.String())
+		fault.heal()
+	}
+
+	t.Log("a container of `compose run` cuts its own project, although it finds the other one's name")
+	tests := test.create("tests", "none", "/heartbeat fault partition "+db+" --for 5m --detach", "--rm",
+		"--label=com.docker.compose.oneoff=True",
+		"-v", test.engineSocket()+":/var/run/docker.sock", "-v", test.root+":"+test.root+":ro", "-w", test.root)
+	cutsTest(test.docker("start", "--attach", tests))
+	test.must(time.Minute, program, "fault", "clear", "--containers")
 }
 
 func testDelayAndItsLimit(t *testing.T, b *boxes) {

@@ -54,6 +54,12 @@ func startEngine(t *testing.T, flags ...string) privateEngine {
 	return privateEngine{cmd.Process.Pid, "DOCKER_HOST=unix://" + socket}
 }
 
+func (e privateEngine) boxes(t *testing.T, image, name string) *boxes {
+	b := newBoxes(t, image, name)
+	b.env, b.proc = append(b.env, e.env), fmt.Sprintf("/proc/%d/root/proc", e.pid)
+	return b
+}
+
 // onHost prefixes a command so that it runs in the network of the engine's host.
 func (e privateEngine) onHost(argv ...string) []string {
 	return append([]string{"nsenter", fmt.Sprintf("--net=/proc/%d/ns/net", e.pid)}, argv...)
@@ -86,8 +92,7 @@ func TestPartitionFromTheHostWithoutProxy(t *testing.T) {
 // testHostPaths sends packets from the host to a container in each possible way. The command runs outside the engine's
 // namespaces, so it must learn the host's addresses from the engine.
 func testHostPaths(t *testing.T, engine privateEngine) {
-	b := newBoxes(t, boxImage(t, "host", program, engine.env), "paths")
-	b.env, b.proc = append(b.env, engine.env), fmt.Sprintf("/proc/%d/root/proc", engine.pid)
+	b := engine.boxes(t, boxImage(t, "host", program, engine.env), "paths")
 	network := b.network("")
 	container := b.docker("start", b.create("db", network, idle, "-p", "17000:7000/udp", "-p", "17000:7000/tcp"))
 	db, app := b.socket(container, network, 7000), b.socket(b.start("app", network), network, 0)
@@ -144,7 +149,7 @@ func testHostPaths(t *testing.T, engine privateEngine) {
 			delivers(host, path, 0)
 		}
 		delivers(app, hostAddress+":17000", 0)
-	}, "healed db | app,@host: dropped 20 packets to db, and 0 to app\n")
+	}, "healed db | app,@host: dropped 20 packets to db, and 0 to app,@host\n")
 
 	const delay = 500 * time.Millisecond
 	during("db @host --only udp --delay "+delay.String(), func() {
@@ -156,7 +161,7 @@ func testHostPaths(t *testing.T, engine privateEngine) {
 			}
 		}
 		app.delivers(db, 5)
-	}, "delay 500ms one way", "healed db | @host: delayed 15 packets to db\n")
+	}, "delay 500ms each way", "healed db | @host: delayed 15 packets to db, and 0 to @host\n")
 
 	during("@host db --one-way --reset --port 7000", func() {
 		for _, path := range paths {
@@ -171,7 +176,7 @@ func testHostPaths(t *testing.T, engine privateEngine) {
 		if _, err := db.WriteToUDPAddrPort([]byte("x"), to); err != nil || host.receive(2) != 2 {
 			t.Errorf("the packet to the host was not duplicated: %v", err)
 		}
-	}, "healed db | @host: matched 1 packet from db\n")
+	}, "healed db | @host: matched 1 packet from db, and 0 from @host\n")
 
 	t.Log("the fault ends with a command that is killed")
 	_ = b.partition("db @host -- sleep 300").process.Kill()
@@ -212,7 +217,8 @@ func echoes(address string) bool {
 	return err == nil
 }
 
-// testHostRecipe runs the manual's example for @host as printed, on whichever page it is.
+// testHostRecipe runs the manual's example for @host as printed, on whichever page it is. It then runs it with the
+// wrong service in the partition.
 func testHostRecipe(t *testing.T, engine privateEngine) {
 	pages, _ := filepath.Glob(filepath.Join(repository(t), "docs", "*", "*.md"))
 	var blocks [][]string
@@ -233,8 +239,14 @@ func testHostRecipe(t *testing.T, engine privateEngine) {
 		t.Fatal(err)
 	}
 	script := "exec 2>&1\n" + strings.ReplaceAll(blocks[1][1], "docker compose", strings.Join(installedCompose(t), " "))
-	out := p.must(3*time.Minute, engine.onHost("sh", "-ec", script)...)
-	if !regexp.MustCompile(`healed db \| @host: dropped [1-9]\d* packets? to db\nPONG\n`).MatchString(out) {
+	out := p.must(3*time.Minute, engine.onHost("sh", "-c", script)...)
+	if !regexp.MustCompile(`healed db \| @host: dropped [1-9]\d* packets? to db, and \d+ to @host\nPONG\n`).MatchString(out) {
 		t.Errorf("the output is:\n%s", out)
 	}
+	script = strings.Replace(script, "partition db ", "partition standby ", 1)
+	out, err := p.run(3*time.Minute, engine.onHost("sh", "-c", script)...)
+	if exitCode(err) != 1 {
+		t.Errorf("with a service that the test never calls: %v", err)
+	}
+	wantIn(t, out, "the command succeeded, but no packet met the fault")
 }
