@@ -1,15 +1,12 @@
 # `docker build .` compiles heartbeat in GO_IMAGE. `make image` and the packages have a binary already, and use this
 # file without the build stage (scripts/package/dockerfile.sh), so they need no base image and no network access.
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27
 FROM ${GO_IMAGE} AS build
 ENV CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -tags=urfave_cli_no_docs -gcflags=all=-dwarf=false"
 WORKDIR /src
-# These layers outlive a change of the source. With go.work, the first download would include all that dependencies' own
-# tests need, so go.work follows. `go list` then fetches the newer memberlist that it selects.
+# These layers outlive a change of the source.
 COPY go.mod go.sum ./
 RUN ["go", "mod", "download"]
-COPY go.work go.work.sum ./
-RUN ["go", "list", "github.com/hashicorp/memberlist"]
 COPY . .
 RUN ["go", "build", "-ldflags=-s -w", "-o", "/heartbeat", "./cmd/heartbeat"]
 RUN ["go", "run", "./scripts/licenses", "/THIRD_PARTY_LICENSES", "./cmd/heartbeat"]

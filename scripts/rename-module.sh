@@ -31,4 +31,4 @@ LC_ALL=C xargs -0 sed -E -i.before-rename -e "/$old|public import path/!b" \
 	<"$files"
 find . -name '*.before-rename' -exec rm {} + # BSD sed needs a backup suffix
 git diff -z --name-only -- '*.go' | xargs -0 "$gofmt" -w # the order of imports can change
-echo "The module is now $new. Commit and tag it, then: CGO_ENABLED=0 go install -tags hashicorpmetrics $new/cmd/heartbeat@latest"
+echo "The module is now $new. Commit and tag it, then: CGO_ENABLED=0 go install $new/cmd/heartbeat@latest"

@@ -4,7 +4,7 @@
 #
 #   scripts/tool.sh MODFILE TOOL [ARGUMENTS...]
 set -eu
-locate() { GOWORK=off "${GO:-go}" tool -n -modfile="$1" "$2"; }
+locate() { "${GO:-go}" tool -n -modfile="$1" "$2"; }
 tool=$(locate "$@")
 [ -x "$tool" ] || tool=$(locate "$@") # the call that builds the tool can print a temporary path
 shift 2

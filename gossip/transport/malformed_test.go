@@ -16,7 +16,7 @@ type acceptMerges struct{}
 
 func (acceptMerges) NotifyMerge([]*memberlist.Node) error { return nil }
 
-// Each stream crashes an unguarded memberlist v0.6.0, which GOWORK=off selects.
+// Each stream crashes an unguarded memberlist v0.6.0.
 func TestMalformedStreamsDoNotReachMemberlist(t *testing.T) {
 	join := func(member any) []byte { return message(t, msgPushPull, pushPullHeader{1, 0, true}, member) }
 	short := aMember("short")

@@ -34,7 +34,7 @@ for pair in "$@"; do
 	gzip -9n "$tree/$arch/usr/usr/share/man/man1/heartbeat.1"
 	find "$tree/$arch" -exec touch --no-dereference --date="@$SOURCE_DATE_EPOCH" {} +
 	for format in deb rpm; do
-		ARCH=$arch TREE=$tree/$arch/usr GOWORK=off ${GO:-go} tool -modfile=scripts/package/nfpm.mod nfpm package \
+		ARCH=$arch TREE=$tree/$arch/usr ${GO:-go} tool -modfile=scripts/package/nfpm.mod nfpm package \
 			--config scripts/package/nfpm.yaml --packager $format --target "$out" >/dev/null
 	done
 	# Unpacked in /usr/local, without its first folder, it is what make install does.

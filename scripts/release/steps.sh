@@ -9,7 +9,6 @@
 unset MAKEFLAGS MAKELEVEL FLAGS TESTFLAGS ONLY PACKAGE TEST SEED RAPID_SEED DURATION WORKLOADS FAULTS NODES
 
 go=${GO:-go}
-newest_go=go1.27.3
 platform=$("$go" env GOVERSION GOOS GOARCH) || die "this needs Go"
 
 has() {
@@ -17,7 +16,6 @@ has() {
 	root) [ "$(id -u)" = 0 ] ;;
 	Linux) [ "$(uname)" = Linux ] ;;
 	Docker) docker info ;;
-	"$newest_go") GOTOOLCHAIN=$1 "$go" version ;;
 	SERF=BINARY) [ -x "${SERF:-}" ] ;;
 	VULNDB=DIRECTORY_OR_URL) [ -n "${VULNDB:-}" ] ;;
 	*) command -v "$1" ;;
@@ -27,7 +25,7 @@ has() {
 # sources prints the files of this module that the packages are built from, and so no test and no page of the manual.
 sources() {
 	local each='{{$.Dir}}/{{.}}{{"\n"}}{{end}}'
-	printf '%s\n' go.mod go.work
+	printf '%s\n' go.mod
 	"$go" list -deps -f "{{if and .Module .Module.Main}}{{range .GoFiles}}$each{{range .EmbedFiles}}$each{{end}}" "$@" |
 		cut -c "$((${#PWD} + 2))-"
 }
@@ -85,13 +83,13 @@ tool() { echo "scripts/$1/ scripts/internal/ :!*_test.go"; }
 steps() {
 	inputs=$code step vet make vet
 	inputs=$code step lint make lint
-	inputs="*.go go.mod go.work tools.mod :!*_test.go" also=$database needs=VULNDB=DIRECTORY_OR_URL \
+	inputs="*.go go.mod tools.mod :!*_test.go" also=$database needs=VULNDB=DIRECTORY_OR_URL \
 		step vulncheck make vulncheck
 	inputs="membership/ scripts/terms/ go.mod" step terms make terms
 	inputs=.ci/tools needs="root apt-get Docker" step tools env CI=true .ci/tools
 	inputs=$code needs=cc step race make race
 	inputs=$code needs="Linux root cc nft" step test-kernel make test-kernel CI=true
-	inputs="gossip/ membership/ simulator/ cmd/blobstore/ scripts/test.sh go.mod go.work :!*.md" \
+	inputs="gossip/ membership/ simulator/ cmd/blobstore/ scripts/test.sh go.mod :!*.md" \
 		step explore make explore MINUTES=30
 	inputs=$chaos needs="Linux root nft mkfs.ext4 haproxy nginx" step chaos make chaos
 
@@ -119,6 +117,5 @@ steps() {
 	inputs=$guides needs=$system step test-e2e make test-e2e CI=true ONLY=ci
 	inputs=$guides needs=$system step test-long-release make test-long CI=true ONLY=release
 	inputs=$guides needs=$system step test-e2e-release make test-e2e CI=true ONLY=release
-	inputs=$code needs=$newest_go step newest-go env GOTOOLCHAIN=$newest_go make test demo test-replay
 	inputs=. also=$(git rev-parse HEAD) outputs="cat bin/package/SHA256SUMS" step package make package
 }

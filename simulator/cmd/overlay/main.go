@@ -142,7 +142,7 @@ func run(goCommand, dir string, args []string) error {
 	}
 	path, err := write(filepath.Join(root, "src"), dir)
 	if errors.Is(err, errMismatch) {
-		return fmt.Errorf("%s is not supported, use Go 1.26 or 1.27: %w", env.GOVERSION, err)
+		return fmt.Errorf("%s is not supported, use Go 1.27: %w", env.GOVERSION, err)
 	} else if err != nil {
 		return err
 	}

@@ -5,31 +5,21 @@ import (
 	"compress/flate"
 	"io"
 	"math/rand/v2"
-	"runtime"
 	"strings"
 	"testing"
 )
 
-// checkDeflate returns the compressed size. On Go 1.26, whose compressor release 0.4.0 used, it also compares the two.
-func checkDeflate(t *testing.T, plain []byte, reference *flate.Writer) int {
+// checkDeflate returns the compressed size.
+func checkDeflate(t *testing.T, plain []byte) int {
 	t.Helper()
 	packed := deflate(plain)
 	if got, err := io.ReadAll(flate.NewReader(bytes.NewReader(packed))); err != nil || !bytes.Equal(got, plain) {
 		t.Fatalf("%q inflates to %q, %v", plain, got, err)
 	}
-	if strings.HasPrefix(runtime.Version(), "go1.26") && len(plain) <= maxInflated {
-		var old bytes.Buffer
-		reference.Reset(&old)
-		_, _ = reference.Write(plain)
-		if _ = reference.Close(); len(packed) > old.Len() {
-			t.Fatalf("%q takes %d bytes, and took %d in 0.4.0", plain, len(packed), old.Len())
-		}
-	}
 	return len(packed)
 }
 
 func TestCompressedSizesDoNotDependOnTheCompiler(t *testing.T) {
-	reference, _ := flate.NewWriter(nil, flate.DefaultCompression)
 	r, total := rand.New(rand.NewPCG(1, 1)), 0
 	for range 1000 {
 		var plain []byte
@@ -44,7 +34,7 @@ func TestCompressedSizesDoNotDependOnTheCompiler(t *testing.T) {
 				plain = append(plain, plain[from+i])
 			}
 		}
-		total += checkDeflate(t, plain, reference)
+		total += checkDeflate(t, plain)
 	}
 	if want := 488338; total != want {
 		t.Errorf("the samples take %d bytes, want %d: the size limit of definitions has moved", total, want)
@@ -55,6 +45,5 @@ func FuzzDeflate(f *testing.F) {
 	f.Add([]byte{})
 	f.Add(bytes.Repeat([]byte("ab"), 40000))
 	f.Add([]byte(strings.Repeat(noise(rand.New(rand.NewPCG(1, 1)), maxDistance), 3)))
-	reference, _ := flate.NewWriter(nil, flate.DefaultCompression)
-	f.Fuzz(func(t *testing.T, plain []byte) { checkDeflate(t, plain, reference) })
+	f.Fuzz(func(t *testing.T, plain []byte) { checkDeflate(t, plain) })
 }

@@ -38,7 +38,7 @@ func openMemberTable(m *memberlist.Memberlist) (*memberTable, error) {
 		(hasType[atomic.Uint32](size) || hasType[uint32](size)) &&
 		holdsEntries(list, reflect.Slice) && holdsEntries(byName, reflect.Map) && timers.Kind() == reflect.Map
 	if !fits {
-		return nil, errors.New("cannot find the member table in this version of memberlist; build with v0.6.0 or v0.7.0")
+		return nil, errors.New("cannot find the member table in this version of memberlist; build with v0.7.0")
 	}
 	return &memberTable{
 		config: (*memberlist.Config)(config.UnsafePointer()),

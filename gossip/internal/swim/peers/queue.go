@@ -14,7 +14,7 @@ import (
 func gossipQueue(m *memberlist.Memberlist) (*memberlist.TransmitLimitedQueue, error) {
 	field := reflect.ValueOf(m).Elem().FieldByName("broadcasts")
 	if !field.IsValid() || field.Type() != reflect.TypeFor[*memberlist.TransmitLimitedQueue]() {
-		return nil, errors.New("cannot find the gossip queue in this version of memberlist; build with v0.6.0 or v0.7.0")
+		return nil, errors.New("cannot find the gossip queue in this version of memberlist; build with v0.7.0")
 	}
 	return (*memberlist.TransmitLimitedQueue)(field.UnsafePointer()), nil
 }

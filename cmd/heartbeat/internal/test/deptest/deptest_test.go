@@ -250,7 +250,7 @@ func TestOnlyTheEnginesOwnersImportIt(t *testing.T) {
 func TestTopLevel(t *testing.T) {
 	allowed := []string{"cmd", "gossip", "membership", "simulator", "scripts", "docs", "bin", "reports",
 		"go.mod", "go.sum", "tools.mod", "tools.sum", "docker-compose.yml", "Dockerfile", "Makefile", "README.md", "ARCHITECTURE.md",
-		"CONTRIBUTING.md", "CHANGELOG.md", "go.work", "go.work.sum", "LICENSE"}
+		"CONTRIBUTING.md", "CHANGELOG.md", "LICENSE"}
 	entries, err := os.ReadDir(root(t))
 	if err != nil {
 		t.Fatal(err)

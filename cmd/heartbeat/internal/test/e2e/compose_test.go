@@ -134,7 +134,7 @@ func composers(t *testing.T) map[string][]string {
 		t.Log("omitting the current Compose, whose build takes minutes; `make test-system` includes it")
 		return map[string][]string{"installed": installed}
 	}
-	p := project{t: t, root: repository(t), env: []string{"GOWORK=off"}} // -modfile excludes a workspace
+	p := project{t: t, root: repository(t)}
 	current := p.must(15*time.Minute, "go", "tool", "-modfile=scripts/compose.mod", "-n", "github.com/docker/compose/v5/cmd")
 	return map[string][]string{"installed": installed, "current": {strings.TrimSpace(current)}}
 }

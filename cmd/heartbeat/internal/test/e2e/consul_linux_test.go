@@ -153,7 +153,7 @@ func TestConsulClients(t *testing.T) {
 	need(t, exec.Command("/usr/bin/python3", "-c", "import consul").Run() == nil, "Debian's python3-consul2")
 	python := consulClient{"/usr/bin/python3", "testdata/consul/client.py"}
 	goClient := consulClient{filepath.Join(t.TempDir(), "consul")}
-	if out, err := exec.Command("env", "GOWORK=off", "go", "build", "-C", "testdata/consul", "-o", goClient[0]).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-C", "testdata/consul", "-o", goClient[0]).CombinedOutput(); err != nil {
 		t.Fatalf("cannot build the Go client: %v\n%s", err, out)
 	}
 

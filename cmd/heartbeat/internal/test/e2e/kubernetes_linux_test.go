@@ -37,7 +37,7 @@ func readManifest(t *testing.T, kind string) []byte {
 func TestManifestsDecodeStrictly(t *testing.T) {
 	testtier.System(t)
 	decoder := filepath.Join(t.TempDir(), "decode")
-	if out, err := exec.Command("env", "GOWORK=off", "go", "build", "-C", "testdata/kubernetes", "-o", decoder).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-C", "testdata/kubernetes", "-o", decoder).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	decode := func(manifest []byte) (string, error) {

@@ -31,7 +31,7 @@ func toolchainImage(t *testing.T) string {
 		"{{with .Module}}{{.Dir}}/*\n{{.GoMod}}{{end}}"
 	listing := p.must(10*time.Minute, "go", "list", "-deps", "-export", "-f", inputs, "./cmd/heartbeat", "./scripts/licenses")
 	// The Dockerfile also downloads the other modules of go.mod. Their archives and empty directories satisfy it.
-	downloads := p.must(10*time.Minute, "env", "GOWORK=off", "go", "mod", "download", "-json")
+	downloads := p.must(10*time.Minute, "go", "mod", "download", "-json")
 	for decoder := json.NewDecoder(strings.NewReader(downloads)); decoder.More(); {
 		var module struct{ Dir, GoMod string }
 		if err := decoder.Decode(&module); err != nil {
@@ -48,7 +48,7 @@ func toolchainImage(t *testing.T) string {
 	for _, pattern := range []string{"*", "bin/go", "pkg/include/*", "pkg/tool/*/*", "src/go.mod", "src/vendor/modules.txt", "src/runtime/cgo/*"} {
 		add(filepath.Join(root, pattern))
 	}
-	// A workspace loads the go.mod of every module in the graph, including those that only tests import.
+	// `go mod download` loads the go.mod of every module in the graph, including those that only tests import.
 	if err := filepath.WalkDir(filepath.Join(modules, "cache", "download"), func(path string, _ os.DirEntry, err error) error {
 		if strings.HasSuffix(path, ".mod") {
 			files[path] = true

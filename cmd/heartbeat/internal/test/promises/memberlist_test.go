@@ -79,28 +79,24 @@ func main() {
 }
 `
 
-// TestMemberlistImporter builds a small program on both supported versions of memberlist, the older one beside modules
-// that do not resolve with the newer.
+// TestMemberlistImporter builds a small program beside the modules whose versions memberlist.md names.
 func TestMemberlistImporter(t *testing.T) {
 	testtier.System(t)
-	for version, others := range map[string][]string{
-		"v0.6.0": {"github.com/hashicorp/raft@v1.7.3", "github.com/hashicorp/consul/api@v1.34.5"},
-		"v0.7.0": {"github.com/hashicorp/memberlist@v0.7.0"},
-	} {
-		t.Run(version, func(t *testing.T) {
-			dir := t.TempDir()
-			write(t, filepath.Join(dir, "ours", "main.go"), fmt.Appendf(nil, importerProgram, "heartbeat/gossip/memberlist"))
-			edit, imports := "go mod edit -replace heartbeat="+repository(t), "package others\nimport _ \"heartbeat/gossip\"\n"
-			for _, other := range others {
-				path, _, _ := strings.Cut(other, "@")
-				edit, imports = edit+" -require "+other, imports+fmt.Sprintf("import _ %q\n", path)
-			}
-			write(t, filepath.Join(dir, "others", "others.go"), []byte(imports))
-			out := shell(t, dir, "go mod init example.org/small\n"+edit+
-				"\ngo mod tidy\ngo build -ldflags=-s -o bin/ ./...\nbin/ours\ngo list -m github.com/hashicorp/memberlist")
-			if !strings.Contains(out, "joined 1 <nil> 1 <nil> <nil>") || !strings.HasSuffix(out, "memberlist "+version+"\n") {
-				t.Errorf("got:\n%s", out)
-			}
-		})
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "ours", "main.go"), fmt.Appendf(nil, importerProgram, "heartbeat/gossip/memberlist"))
+	write(t, filepath.Join(dir, "others", "others.go"), []byte(`package others
+
+import (
+	_ "github.com/hashicorp/consul/api"
+	_ "github.com/hashicorp/raft"
+	_ "heartbeat/gossip"
+)
+`))
+	out := shell(t, dir, "go mod init example.org/small\ngo mod edit -replace heartbeat="+repository(t)+
+		" -require github.com/hashicorp/consul/api@v1.35.0\n"+
+		"go get github.com/hashicorp/raft@v1.8.0 github.com/hashicorp/serf@v0.11.0\n"+
+		"go mod tidy\ngo build -ldflags=-s -o bin/ ./...\nbin/ours\ngo list -m github.com/hashicorp/memberlist")
+	if !strings.Contains(out, "joined 1 <nil> 1 <nil> <nil>") || !strings.HasSuffix(out, "memberlist v0.7.0\n") {
+		t.Errorf("got:\n%s", out)
 	}
 }

@@ -22,8 +22,8 @@ func TestPublishing(t *testing.T) {
 	shell(t, checkout, "git init -q\ngit add -A\ngit -c user.name=test -c user.email=test@example.test commit -qm Copy\n"+
 		"sh scripts/rename-module.sh "+path)
 	write(t, filepath.Join(dir, "main.go"), fmt.Appendf(nil, importerProgram, path+"/gossip/memberlist"))
-	out := shell(t, dir, "go install -tags hashicorpmetrics "+path+"/cmd/heartbeat@latest\n"+
-		"go mod init example.org/small\ngo get "+path+"/gossip/memberlist\ngo run -tags hashicorpmetrics .",
+	out := shell(t, dir, "go install "+path+"/cmd/heartbeat@latest\n"+
+		"go mod init example.org/small\ngo get "+path+"/gossip/memberlist\ngo run .",
 		append(gitServer(t, checkout), "GOPRIVATE=git.example.test", "GOBIN="+dir)...)
 	if !strings.Contains(out, "joined 1 <nil>") {
 		t.Errorf("the importing program printed:\n%s", out)
@@ -48,12 +48,4 @@ func TestPublishing(t *testing.T) {
 			t.Fatalf("the installed agents formed no cluster:\n%s", members)
 		}
 	}
-}
-
-// TestOlderMemberlist repeats the tests of malformed input and of memberlist's internals with the version in go.mod,
-// which go install and importers select.
-func TestOlderMemberlist(t *testing.T) {
-	testtier.System(t)
-	shell(t, repository(t), "go test -vet=off -count=1 -tags hashicorpmetrics "+
-		"-run 'Malformed|PeekAgrees|VersionFollows' ./gossip/transport ./gossip/wire ./gossip/memberlist", "GOWORK=off")
 }

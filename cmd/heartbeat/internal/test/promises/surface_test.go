@@ -119,7 +119,7 @@ func (s *surface) declare(obj *types.TypeName) {
 }
 
 func (s *surface) label(obj *types.TypeName) string {
-	if qualified(obj) == "encoding/json/jsontext.Value" { // since Go 1.27, RawMessage is an alias of it
+	if qualified(obj) == "encoding/json/jsontext.Value" { // RawMessage is an alias of it
 		return "encoding/json.RawMessage"
 	}
 	if !ours(obj) {
