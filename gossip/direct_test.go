@@ -45,9 +45,9 @@ func TestSentDirectly(t *testing.T) {
 				kind   membership.EntryKind
 				effect membership.Effect
 			}{
-				{membership.EntryTestified, membership.Testify{Findings: membership.Findings{Subject: "n3", Incarnation: subject.Incarnation + 100, Witnesses: []string{"n1"}, Before: -1}, To: to}},
+				{membership.EntryTestified, membership.Testify{Subject: "n3", Incarnation: subject.Incarnation + 100, Witnesses: []string{"n1"}, Before: -1, To: to}},
 				{membership.EntryAccused, membership.Summon{Subject: "n3", Incarnation: subject.Incarnation + 200, To: to}},
-				{membership.EntryTestified, membership.Testify{Findings: membership.Findings{Subject: "n3", Incarnation: subject.Incarnation + 300, Witnesses: []string{"n1"}, Before: -1, Asker: "n1"}, To: to}},
+				{membership.EntryTestified, membership.Testify{Subject: "n3", Incarnation: subject.Incarnation + 300, Witnesses: []string{"n1"}, Before: -1, Asker: "n1", To: to}},
 			} {
 				n.parts().Lock.Lock()
 				n.parts().Apply(send.effect)

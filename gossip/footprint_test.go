@@ -56,8 +56,8 @@ func (f footprint) walk(v reflect.Value, owner string) {
 	case reflect.Chan:
 		f.add(v.UnsafePointer(), v.Cap()*int(t.Elem().Size()), owner)
 	case reflect.Struct:
-		for i := range v.NumField() {
-			f.walk(v.Field(i), owner)
+		for _, field := range v.Fields() {
+			f.walk(field, owner)
 		}
 	case reflect.Slice, reflect.Array:
 		if v.Kind() == reflect.Array || f.add(v.UnsafePointer(), v.Cap()*int(t.Elem().Size()), owner) {

@@ -102,11 +102,9 @@ func toInstances(found []service.Instance) []Instance {
 
 func toInstance(i *service.Instance) Instance {
 	out := Instance{
-		Service: Service{
-			Name: i.Name, Addr: i.Address(), Port: i.Port, Weight: i.Weight, Tags: maps.Clone(i.Tags), State: ServiceState(i.State),
-			Since: i.Since(), Reason: i.Reason(), Until: i.Until, NoneIsAll: !i.NoneIsNone, NoneIsNone: i.NoneIsNone,
-			ID: i.Key(), Host: i.Host, ZeroWeight: i.ZeroWeight, MinHealthy: i.MinHealthy, CheckType: i.CheckType,
-		},
+		Name: i.Name, Addr: i.Address(), Port: i.Port, Weight: i.Weight, Tags: maps.Clone(i.Tags), State: ServiceState(i.State),
+		Since: i.Since(), Reason: i.Reason(), Until: i.Until, NoneIsAll: !i.NoneIsNone, NoneIsNone: i.NoneIsNone,
+		ID: i.Key(), Host: i.Host, ZeroWeight: i.ZeroWeight, MinHealthy: i.MinHealthy, CheckType: i.CheckType,
 		Node: i.Member.Name, Serving: i.Serving, FailOpen: i.FailOpen,
 	}
 	if i.UDP {

@@ -178,7 +178,7 @@ func (c *Core) beginRound(number roll.Round, roster []*row) {
 	before := c.rounds.open
 	o := &round{
 		sheet: newSheet(number, roster), roster: roster, began: c.now, uniform: allTakePart(roster),
-		previous: before, roundProbes: roundProbes{probed: map[*row]bool{}}, done: map[*row]bool{},
+		previous: before, probed: map[*row]bool{}, done: map[*row]bool{},
 	}
 	eventOver := c.table.counts[Suspect] < massSize && c.table.counts[Failed] < massSize
 	o.trailing = eventOver && number == c.rounds.latest.Next()

@@ -132,7 +132,7 @@ func (w *twin) expire() {
 func (w *twin) join(in Joined) {
 	m := w.members[in.Name]
 	if m == nil {
-		m = &twinMember{Member: Member{Name: in.Name, FirstSeen: w.now, Local: in.Name == w.cfg.Self}}
+		m = &twinMember{Name: in.Name, FirstSeen: w.now, Local: in.Name == w.cfg.Self}
 		w.members[in.Name] = m
 		delete(w.pruned, in.Name)
 	}
@@ -232,8 +232,8 @@ func (w *twin) record(in Record) {
 			}
 			delete(w.pruned, in.Name)
 		}
-		w.members[in.Name] = &twinMember{Member: Member{Name: in.Name, Addr: in.Addr, State: in.State,
-			Incarnation: in.Incarnation, Since: since, FirstSeen: w.now, ForcedOut: in.ForcedOut && in.State == Left}}
+		w.members[in.Name] = &twinMember{Name: in.Name, Addr: in.Addr, State: in.State,
+			Incarnation: in.Incarnation, Since: since, FirstSeen: w.now, ForcedOut: in.ForcedOut && in.State == Left}
 	case m.State == Alive || m.State == Suspect:
 	case in.Incarnation > m.Incarnation, in.Incarnation == m.Incarnation && in.State > m.State,
 		in.Incarnation == m.Incarnation && in.State == m.State && ownOrder:

@@ -19,7 +19,7 @@ func TestLoadCurve(t *testing.T) {
 		t.Skip("slow")
 	}
 	opts := LoadOptions{
-		Options: Options{T: t}, Duration: 30 * time.Second, Set: []string{"seeds=1-2"},
+		T: t, Duration: 30 * time.Second, Set: []string{"seeds=1-2"},
 		Accuracy: oracle.Accuracy{Within: 5 * time.Second, Mistake: 1e-4, Loss: 0.01},
 	}
 	c, err := LoadCurve(t.Context(), []int{20, 5, 20}, opts)
@@ -67,7 +67,7 @@ func TestLoadCurveRefuses(t *testing.T) {
 }
 
 func TestLoadCurveTellsThatARunWasBrokenOff(t *testing.T) {
-	opts := LoadOptions{Options: Options{T: t}, Set: []string{"converged=false", "network.loss=99%", "cluster.join.timeout=15s"}}
+	opts := LoadOptions{T: t, Set: []string{"converged=false", "network.loss=99%", "cluster.join.timeout=15s"}}
 	if _, err := LoadCurve(t.Context(), []int{4}, opts); err == nil || !strings.Contains(err.Error(), "nodes=4: seed 1 was aborted") {
 		t.Error(err)
 	}
@@ -75,7 +75,7 @@ func TestLoadCurveTellsThatARunWasBrokenOff(t *testing.T) {
 
 func TestLoadDuringFaults(t *testing.T) {
 	testtier.System(t)
-	opts := LoadOptions{Options: Options{T: t}, Duration: 10 * time.Second, Faults: LoadFaults(), FaultNodes: []int{7}}
+	opts := LoadOptions{T: t, Duration: 10 * time.Second, Faults: LoadFaults(), FaultNodes: []int{7}}
 	c, err := LoadCurve(t.Context(), []int{7}, opts)
 	if err != nil || len(c.Faults) != len(LoadFaults()) {
 		t.Fatalf("%+v, %v", c, err)

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"heartbeat/gossip"
-	"heartbeat/gossip/internal/base/task"
 	"heartbeat/gossip/internal/tasks"
 )
 
@@ -49,7 +48,7 @@ var contracts = map[string]contract{
 	},
 	FeatureTasks: {
 		use: func(_ *testing.T, n *gossip.Node) error {
-			failing := tasks.Local{Task: task.Task{Name: "page", Kind: "hook", Failure: "it fails"}}
+			failing := tasks.Local{Name: "page", Kind: "hook", Failure: "it fails"}
 			return n.Component(FeatureTasks).(*tasks.Registry).Set("test", tasks.Report{Tasks: []tasks.Local{failing}})
 		},
 		problem: "task_failed", metric: `heartbeat_problem{code="task_failed",severity="warning",subject="n1"} 1`,

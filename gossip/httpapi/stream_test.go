@@ -474,7 +474,7 @@ func TestFollowEndsWhenItsCallerSaysSo(t *testing.T) {
 		{"Broken gives up", "x ", func(err error) error { return err }, ErrStreamEnded},
 	} {
 		got := ""
-		opts := FollowOptions{EventOptions: EventOptions{Backlog: 5}, Broken: tt.broken, Wait: time.Millisecond}
+		opts := FollowOptions{Backlog: 5, Broken: tt.broken, Wait: time.Millisecond}
 		err := c.Follow(t.Context(), opts, func(ev Event) error {
 			got += ev.ID + " "
 			return map[string]error{"xxx": ErrNotReachable, "xxxx": errEnough}[ev.ID]

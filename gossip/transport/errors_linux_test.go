@@ -106,8 +106,8 @@ func TestAFullSendBufferDropsInsteadOfBlocking(t *testing.T) {
 	testtier.System(t)
 	inNamespace(t, func(lo *lo) {
 		lo.setUp(true)
-		near := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "near", Flags: net.FlagUp}, PeerName: "far"}
-		far := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "far"}}
+		near := &netlink.Veth{Name: "near", Flags: net.FlagUp, PeerName: "far"}
+		far := &netlink.Veth{Name: "far"}
 		addr, _ := netlink.ParseAddr("10.9.0.1/24")
 		if err := errors.Join(lo.handle.LinkAdd(near), lo.handle.LinkSetUp(far), lo.handle.AddrAdd(near, addr)); err != nil {
 			t.Error(err)

@@ -26,7 +26,7 @@ func TestAnAddressThatCanBeBoundNeedNotBeHere(t *testing.T) {
 	}
 	var tr Transport
 	tr.socks.Store(&sockets{ip: netip.IPv4Unspecified()})
-	tr.selection.last = choice{hostAddr: hostAddr{addr: gone, iface: "eth0"}, home: "eth0"}
+	tr.selection.last = choice{addr: gone, iface: "eth0", home: "eth0"}
 	if addr, err := tr.Follow(); !errors.Is(err, ErrAddressGone) {
 		t.Errorf("it tells the others %v (%v)", addr, err)
 	}

@@ -181,7 +181,7 @@ func New(cfg Config) (*Transport, error) {
 	t.quiet.log, t.quiet.drops = cfg.Logger, &t.count.drops
 	t.ctx, t.stop = context.WithCancel(context.Background())
 	if iface := t.boundInterface(); iface != "" {
-		t.selection.last = choice{hostAddr: hostAddr{addr: ip, iface: iface}, home: iface}
+		t.selection.last = choice{addr: ip, iface: iface, home: iface}
 	}
 	t.use(socks)
 	return t, nil

@@ -80,8 +80,7 @@ func TestSendErrors(t *testing.T) {
 	tr := open(t, Config{Logger: zerolog.Nop()})
 	check := func(name string, err error, want string) {
 		t.Helper()
-		var op *net.OpError
-		if errors.As(err, &op) {
+		if _, ok := errors.AsType[*net.OpError](err); ok {
 			t.Errorf("%s: %v is a *net.OpError", name, err)
 		}
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {

@@ -11,13 +11,13 @@ import (
 	"flag"
 	"fmt"
 	"log"
-	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
+	"uuid"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -75,8 +75,7 @@ func verdict(met bool) string {
 func uuids(n int) []string {
 	ids := make([]string, n)
 	for i := range ids {
-		a, b := rand.Uint64(), rand.Uint64()
-		ids[i] = fmt.Sprintf("%08x-%04x-%04x-%04x-%012x", a>>32, a>>16&0xffff, a&0xffff, b>>48, b&(1<<48-1))
+		ids[i] = uuid.New().String()
 	}
 	return ids
 }

@@ -12,11 +12,11 @@ func TestDetours(t *testing.T) {
 		p    Partition
 		want string // the start of the first reason
 	}{
-		"a published number": {Partition{Request: Request{Ports: []uint16{8080}}, Targets: []Target{db}}, "8080 is a published port of db"},
+		"a published number": {Partition{Ports: []uint16{8080}, Targets: []Target{db}}, "8080 is a published port of db"},
 		"another container has that port": {
-			Partition{Request: Request{Ports: []uint16{8080}}, Targets: []Target{db, app}}, "calls through the host's published ports (8080 9000)"},
+			Partition{Ports: []uint16{8080}, Targets: []Target{db, app}}, "calls through the host's published ports (8080 9000)"},
 		"the host is in a group": {
-			Partition{Request: Request{Groups: [][]string{{HostName}, {"db"}}}, Targets: []Target{db}}, "@host is the Docker engine's host"},
+			Partition{Groups: [][]string{{HostName}, {"db"}}, Targets: []Target{db}}, "@host is the Docker engine's host"},
 	} {
 		if got := strings.Join(c.p.Detours(), "; "); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: %s", name, got)

@@ -17,7 +17,7 @@ func TestPeriodOfALateHelper(t *testing.T) {
 		{flap, 0, 8 * s}, {flap, 23 * s, 5 * s}, {flap, 28 * s, 0}, {flap, 41 * s, 4 * s},
 	} {
 		var got time.Duration
-		for _, f := range (order{Request: Request{TTL: 45 * s, Flap: c.flap}, peerSet: peerSet{Peers: unusedAddresses}}).period(c.elapsed) {
+		for _, f := range (order{Request: Request{TTL: 45 * s, Flap: c.flap}, Peers: unusedAddresses}).period(c.elapsed) {
 			got = f.TTL
 		}
 		if got != c.want {

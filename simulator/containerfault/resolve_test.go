@@ -62,7 +62,7 @@ func TestEveryStateIsCutOrNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &Partition{Request: Request{SurviveRestarts: c.survive}}
+		p := &Partition{SurviveRestarts: c.survive}
 		for name := range strings.FieldsSeq(c.groups) {
 			p.Groups = append(p.Groups, []string{name})
 		}

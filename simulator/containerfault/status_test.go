@@ -28,7 +28,7 @@ func TestRenamedContainerKeepsItsPartition(t *testing.T) {
 
 func TestCountAfterARestartIsALowerBound(t *testing.T) {
 	const line = `{"packets":7}` + "\n"
-	p := &Partition{ID: "p", Request: Request{Groups: [][]string{{"db"}}}, Targets: []Target{{Name: "db", Late: time.Second}}}
+	p := &Partition{ID: "p", Groups: [][]string{{"db"}}, Targets: []Target{{Name: "db", Late: time.Second}}}
 	host := cannedEngine(t, map[string]string{
 		"db/json":                 `{"State":{"Running":true}}`,
 		p.helperName(0) + "/json": `{"Id":"helper","State":{"Running":true}}`,

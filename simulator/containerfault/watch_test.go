@@ -9,7 +9,7 @@ import (
 // In `lb1 lb2,app,@host`, lb2 takes over the virtual IP 192.0.2.100, which lb1 keeps too, and loses its Docker address.
 func TestPeersFollowAddresses(t *testing.T) {
 	p := &Partition{
-		Request:       Request{Groups: [][]string{{"lb1"}, {"lb2", "app", HostName}}},
+		Groups:        [][]string{{"lb1"}, {"lb2", "app", HostName}},
 		Targets:       []Target{{}, {Group: 1, Addresses: []string{"192.0.2.3"}}, {Group: 1}},
 		hostAddresses: parseAddresses([]string{"192.0.2.1"}),
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -186,10 +187,8 @@ func TestCutsAreOneWayAndPerProtocol(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			pair(t, fabric.Link{}, func(t *testing.T, n *fabric.Network, a, b *fabric.Endpoint) {
 				n.SetLinks(func(from, to int, proto fabric.Proto) fabric.Link {
-					for _, l := range c.cut {
-						if l == (link{from, to, proto}) {
-							return fabric.Link{Cut: true}
-						}
+					if slices.Contains(c.cut, (link{from, to, proto})) {
+						return fabric.Link{Cut: true}
 					}
 					return fabric.Link{}
 				})

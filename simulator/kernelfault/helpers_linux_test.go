@@ -76,7 +76,7 @@ func newPair(t testing.TB) (a, b host) {
 	b = host{newNamespace(t), netip.MustParseAddr("10.77.0.2"), netip.MustParseAddr("fd00:77::2")}
 	a.inside(t, func() error {
 		return netlink.LinkAdd(&netlink.Veth{
-			LinkAttrs:     netlink.LinkAttrs{Name: "eth0"},
+			Name:          "eth0",
 			PeerName:      "eth0",
 			PeerNamespace: netlink.NsFd(int(b.ns)),
 		})

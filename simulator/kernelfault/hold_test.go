@@ -31,7 +31,7 @@ func TestHolder(t *testing.T) {
 	begin := time.Now()
 	peer, other := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
 	fault := func(only Protocol, e Effect) *standing {
-		return &standing{Fault: Fault{Peers: []netip.Addr{peer}, Only: only, Effect: e}, ends: begin.Add(time.Minute)}
+		return &standing{Peers: []netip.Addr{peer}, Only: only, Effect: e, ends: begin.Add(time.Minute)}
 	}
 	udp := packet{peer: peer, protocol: UDP, size: 1000}
 	tcp := packet{peer: peer, protocol: TCP, size: 1000, flow: flow{peer: peer, ports: 1}}
@@ -118,7 +118,7 @@ func TestJitterIsEven(t *testing.T) {
 	begin := time.Now()
 	peer := netip.MustParseAddr("10.0.0.1")
 	h := newHolder()
-	h.set([]*standing{{Fault: Fault{Peers: []netip.Addr{peer}, Effect: Effect{Delay: 100e6, Jitter: 50e6}}, ends: begin.Add(time.Minute)}})
+	h.set([]*standing{{Peers: []netip.Addr{peer}, Effect: Effect{Delay: 100e6, Jitter: 50e6}, ends: begin.Add(time.Minute)}})
 	const packets = 8000
 	for i := range packets {
 		h.add(packet{id: uint32(i), peer: peer, protocol: UDP}, begin)

@@ -47,7 +47,7 @@ func read(ns int) ([]table, error) {
 		if !ok {
 			i = len(tables)
 			index[nt.Name] = i
-			tables = append(tables, table{Owned: Owned{Table: nt.Name, Faults: []Active{}}})
+			tables = append(tables, table{Table: nt.Name, Faults: []Active{}})
 		}
 		tables[i].families = append(tables[i].families, family(nt.Family))
 	}

@@ -16,7 +16,7 @@ import (
 func TestOutboundFaultsAreSilent(t *testing.T) {
 	testtier.System(t)
 	a, b := newPair(t)
-	a.inside(t, func() error { return netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}) })
+	a.inside(t, func() error { return netlink.LinkSetUp(&netlink.Device{Name: "lo"}) })
 	tables := []*Table{newTable(t, a), newTable(t, a)}
 	const n, ms = 20, time.Millisecond
 	for _, addresses := range [][2]netip.Addr{{a.addr, b.addr}, {a.six, b.six}} {

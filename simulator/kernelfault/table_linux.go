@@ -266,7 +266,7 @@ func (t *Table) Close() error {
 	t.closeShaper()
 	err := t.connect()
 	if err == nil {
-		err = remove(t.conn, table{Owned: Owned{Table: t.name}, families: t.families()})
+		err = remove(t.conn, table{Table: t.name, families: t.families()})
 	}
 	t.faults = nil
 	t.mu.Unlock()

@@ -65,7 +65,7 @@ func (l *life) follow(ctx context.Context) {
 	releasing, done := context.WithCancel(ctx)
 	defer done()
 	l.followReleases(releasing)
-	opts := httpapi.FollowOptions{EventOptions: httpapi.EventOptions{Since: l.position()}, Wait: retryStream}
+	opts := httpapi.FollowOptions{Since: l.position(), Wait: retryStream}
 	opts.Broken = func(err error) error {
 		switch {
 		case l.told.Load():

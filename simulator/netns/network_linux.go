@@ -117,7 +117,7 @@ func newNetwork(t *thread, nodes int) (_ *network, err error) {
 	}
 	defer links.Close()
 	snooping := false
-	bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "bridge"}, MulticastSnooping: &snooping}
+	bridge := &netlink.Bridge{Name: "bridge", MulticastSnooping: &snooping}
 	if err := links.LinkAdd(bridge); err != nil {
 		return nil, fmt.Errorf("create a bridge: %w", err)
 	}
@@ -166,8 +166,8 @@ func newNamespace(t *thread) (fd int, err error) {
 func plug(links *netlink.Handle, bridge, namespace, node, nodes int) error {
 	const inside = "eth0"
 	cable := &netlink.Veth{
-		LinkAttrs: netlink.LinkAttrs{Name: fmt.Sprintf("node%d", node+1), MasterIndex: bridge},
-		PeerName:  inside, PeerNamespace: netlink.NsFd(namespace), PeerHardwareAddr: hardware(node),
+		Name: fmt.Sprintf("node%d", node+1), MasterIndex: bridge,
+		PeerName: inside, PeerNamespace: netlink.NsFd(namespace), PeerHardwareAddr: hardware(node),
 	}
 	if err := links.LinkAdd(cable); err != nil {
 		return fmt.Errorf("create a veth pair: %w", err)

@@ -172,7 +172,7 @@ func newLedger(plan *scenario.Plan, timing Timing) *ledger {
 	for _, e := range append([]*episode{l.background}, l.episodes...) {
 		e.seen = map[sighting]bool{}
 		if l.accounts[e.step] == nil {
-			l.accounts[e.step] = &account{FaultResult: FaultResult{Step: e.step, Lasted: never, Repaired: true}}
+			l.accounts[e.step] = &account{Step: e.step, Lasted: never, Repaired: true}
 		}
 		a, until := l.accounts[e.step], min(e.repair, plan.End)
 		a.Occurrences++

@@ -86,7 +86,7 @@ func TestResultsMayGainFields(t *testing.T) {
 
 func TestGridExplainsItsMarks(t *testing.T) {
 	column := armColumn{
-		measure:  measure{title: disseminationTitle, seconds: true},
+		title: disseminationTitle, seconds: true,
 		readings: []reading{{text: "9ms"}, {text: "51ms", remark: " in 3/40 cases"}},
 	}
 	if got := starredExamples([]armColumn{column}); got != "all know a suspicion after 51ms in 3/40 cases" {

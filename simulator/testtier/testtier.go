@@ -67,8 +67,8 @@ func isSystem(name string) bool {
 	if _, ok := assigned.Load(name); ok {
 		return true
 	}
-	parent := strings.LastIndexByte(name, '/')
-	return parent >= 0 && isSystem(name[:parent])
+	parent, _, nested := strings.CutLast(name, "/")
+	return nested && isSystem(parent)
 }
 
 // ShortenTempDir replaces a long TMPDIR, as that of macOS, so that a Unix socket's path fits into t.TempDir. Call it in

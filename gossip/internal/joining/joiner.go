@@ -68,7 +68,7 @@ type Joiner struct {
 
 // New returns the Joiner of a node that has met nobody.
 func New(h component.Host, d *swim.Detector, b *boards.Replicator, cfg Config) *Joiner {
-	j := &Joiner{Watcher: Watcher{host: h, detector: d, cfg: cfg}, boards: b, changed: make(chan struct{}, 1)}
+	j := &Joiner{host: h, detector: d, cfg: cfg, boards: b, changed: make(chan struct{}, 1)}
 	j.progress.phase = Seeking
 	j.notifier = wait.NewWorker(h.Go, j.notify, nil)
 	j.ownPort.Store(cfg.OwnPort)

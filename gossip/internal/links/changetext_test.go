@@ -24,8 +24,8 @@ func TestEndOfALinkFaultNamesWhatEnded(t *testing.T) {
 		{between(incident.Broken, "a", "gone"), blocked,
 			"the cut between a and gone is no longer tracked after 60s: not all of these members are listed as alive"},
 	} {
-		change := incident.Change{State: incident.Ended}
-		change.Brief = c.ended
+		change := incident.Change{State: incident.Ended,
+			Brief: c.ended}
 		if got := changeText(viewOf(t, "a", "b", "c"), change, time.Minute, []incident.Brief{c.present}); got != c.want {
 			t.Errorf("got  %s\nwant %s", got, c.want)
 		}

@@ -32,7 +32,7 @@ func (h *host) Emit(e component.Event)      { h.events = append(h.events, e) }
 func (h *host) PostSummary(body []byte)     { h.posts = append(h.posts, body) }
 
 func entryOf(summary []byte) []board.Shown {
-	return []board.Shown{{Slot: board.Slot{Body: pack.Encode(wire.About{Links: summary})}}}
+	return []board.Shown{{Body: pack.Encode(wire.About{Links: summary})}}
 }
 
 func newMonitor() (*Monitor, *host) {

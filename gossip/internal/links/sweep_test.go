@@ -50,8 +50,8 @@ func TestBrokenLinkPromptsTestsOfUnprobedLinks(t *testing.T) {
 		cfg := Config{ProbeInterval: time.Second, ProbeTimeout: time.Second}
 		m := Component(idleHost{view: view}, cfg).API.(*Monitor)
 		m.peers["broken"] = &peer{
-			Observation: link.Observation{Peer: "broken", State: link.Broken, Since: time.Now(), At: time.Now()},
-			reported:    link.Broken,
+			Peer: "broken", State: link.Broken, Since: time.Now(), At: time.Now(),
+			reported: link.Broken,
 		}
 		go m.run(t.Context())
 		tested := func(name string) bool {

@@ -199,7 +199,7 @@ func TestFailureSupersedesOnlyEarlierTests(t *testing.T) {
 	core, now := coreOf(t, "a", "b"), time.Now()
 	core.Step(now, membership.EngineFailed{Name: "a"})
 	for after, want := range map[time.Duration]bool{-time.Minute: true, time.Second: true, time.Minute: false} {
-		p := peer{Observation: link.Observation{Peer: "a", State: link.UDPBlocked, At: now.Add(after)}}
+		p := peer{Peer: "a", State: link.UDPBlocked, At: now.Add(after)}
 		if got := p.supersededByFailure(core.View(now)); got != want {
 			t.Errorf("a test %v after the failure is superseded: %v", after, got)
 		}

@@ -28,7 +28,7 @@ func (h *hintHost) Send(to string, _ uint8, hints []byte) {
 
 // An instance goes down twice within hintMemory, and only the first node watches it.
 func TestHintsSpreadAtAFixedCost(t *testing.T) {
-	target := service.Target{Probe: service.Probe{Addr: netip.MustParseAddrPort("10.0.0.1:80")}, Gone: true}
+	target := service.Target{Addr: netip.MustParseAddrPort("10.0.0.1:80"), Gone: true}
 	for _, size := range []int{5, 100, 1000} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := make([]*Catalog, size)

@@ -225,7 +225,7 @@ func TestFailingReleaseBacksOffAndBlocksNoOther(t *testing.T) {
 
 func TestFullQueueRefusesSessionsAndDropsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterWith(3, Config{Limits: session.Limits{Sessions: 100, Pending: 10, Retention: 3 * time.Minute}}, "")
+		c := newClusterWith(3, Config{Sessions: 100, Pending: 10, Retention: 3 * time.Minute}, "")
 		defer c.end()
 		var log bytes.Buffer
 		n := c.nodes["n1"]
@@ -268,7 +268,7 @@ func TestFullQueueRefusesSessionsAndDropsNothing(t *testing.T) {
 
 func TestReleasesOfALostHostExceedTheQueueLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClusterWith(3, Config{Limits: session.Limits{Sessions: 100, Pending: 10}}, "")
+		c := newClusterWith(3, Config{Sessions: 100, Pending: 10}, "")
 		defer c.end()
 		openMany(t, c.nodes["n1"], 100, time.Hour)
 		time.Sleep(time.Second)

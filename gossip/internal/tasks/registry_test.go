@@ -62,10 +62,10 @@ func withRegistry(t *testing.T, test func(h *fakeHost, set func(source string, s
 	})
 }
 
-var runner = Local{Task: task.Task{Name: "runner", Kind: task.Runner}}
+var runner = Local{Name: "runner", Kind: task.Runner}
 
 func jobDue(in time.Duration, schedule string) Local {
-	return Local{Task: task.Task{Name: "job", Kind: task.Job, Schedule: schedule}, Due: time.Now().Add(in), Grace: 30 * time.Second}
+	return Local{Name: "job", Kind: task.Job, Schedule: schedule, Due: time.Now().Add(in), Grace: 30 * time.Second}
 }
 
 func TestAHealthyJobCausesNoGossip(t *testing.T) {
@@ -104,7 +104,7 @@ func TestARunIsMissedWhileTheRunnerIsDown(t *testing.T) {
 
 func TestACommandsReportExpires(t *testing.T) {
 	withRegistry(t, func(h *fakeHost, set func(string, bool, ...Local)) {
-		set("lead run", false, Local{Task: task.Task{Name: "db", Kind: task.Leader}})
+		set("lead run", false, Local{Name: "db", Kind: task.Leader})
 		before := len(h.tasks())
 		time.Sleep(TTL + 3*time.Second)
 		if after := len(h.tasks()); before != 1 || after != 0 {
@@ -115,7 +115,7 @@ func TestACommandsReportExpires(t *testing.T) {
 
 func TestAStoppedRunnersTemplateIsFailing(t *testing.T) {
 	withRegistry(t, func(h *fakeHost, set func(string, bool, ...Local)) {
-		template := Local{Task: task.Task{Name: "lb", Kind: task.Template}}
+		template := Local{Name: "lb", Kind: task.Template}
 		wantProblems := func(when string, want int) {
 			if got := problems(group([]task.Host{{Node: "n1", Task: h.tasks()["lb"]}}, nil)); len(got) != want {
 				t.Errorf("%s: %v", when, got)
@@ -133,7 +133,7 @@ func TestAStoppedRunnersTemplateIsFailing(t *testing.T) {
 
 func TestASilentRenderIsFailing(t *testing.T) {
 	withRegistry(t, func(h *fakeHost, set func(string, bool, ...Local)) {
-		set("render", false, Local{Task: task.Task{Name: "lb", Kind: task.Template}})
+		set("render", false, Local{Name: "lb", Kind: task.Template})
 		time.Sleep(TTL + 3*time.Second)
 		silent := h.tasks()["lb"]
 		if set("render", false); silent.Failure == "" || len(h.tasks()) != 0 {
@@ -145,11 +145,10 @@ func TestASilentRenderIsFailing(t *testing.T) {
 func TestFailingTasksAreKeptWhenThereIsNoRoom(t *testing.T) {
 	withRegistry(t, func(h *fakeHost, set func(string, bool, ...Local)) {
 		long := strings.Repeat("x", 1000)
-		all := []Local{{Task: task.Task{
-			Name: "z", Kind: task.Leader, Failure: long, Blocked: long, Unknown: long, Schedule: long, Addresses: slices.Repeat([]string{long}, 9),
-		}}}
+		all := []Local{{
+			Name: "z", Kind: task.Leader, Failure: long, Blocked: long, Unknown: long, Schedule: long, Addresses: slices.Repeat([]string{long}, 9)}}
 		for i := range 1000 {
-			all = append(all, Local{Task: task.Task{Name: fmt.Sprint(i, long), Kind: task.Leader}})
+			all = append(all, Local{Name: fmt.Sprint(i, long), Kind: task.Leader})
 		}
 		set("r", false, all...)
 		if h.tasks()["z"].Failure == "" || len(h.entries) != maxPages {

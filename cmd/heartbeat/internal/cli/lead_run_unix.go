@@ -154,13 +154,11 @@ func leadOptions(c *cli.Context) (leadrun.Options, error) {
 		Service: c.String("service"), FailOpen: c.Bool("fail-open"), Interfaces: c.StringSlice("track-interface"),
 		OnGain: c.String("on-gain"), OnLoss: c.String("on-loss"),
 		Watchdog: c.Duration("watchdog"), StartTimeout: c.Duration("start-timeout"),
-		Rules: leadrun.Rules{
-			Name: c.Args().First(), Asked: gossip.Clock(), Wait: c.Duration("wait"), Apart: c.String("apart"),
-			Program: command[0], Fence: c.String("fence"), Standby: c.String("standby"),
-			Grace: c.Duration("grace"), Keep: c.Duration("keep"), Tries: c.Int("tries"),
-			Lease: c.Duration("lease"), Priority: c.Int("priority"), Preempt: c.Duration("preempt"), Eligible: c.Bool("eligible"),
-			Run: c.String("run"), Overdue: c.Duration("overdue"), Limit: c.Duration("limit"),
-		},
+		Name: c.Args().First(), Asked: gossip.Clock(), Wait: c.Duration("wait"), Apart: c.String("apart"),
+		Program: command[0], Fence: c.String("fence"), Standby: c.String("standby"),
+		Grace: c.Duration("grace"), Keep: c.Duration("keep"), Tries: c.Int("tries"),
+		Lease: c.Duration("lease"), Priority: c.Int("priority"), Preempt: c.Duration("preempt"), Eligible: c.Bool("eligible"),
+		Run: c.String("run"), Overdue: c.Duration("overdue"), Limit: c.Duration("limit"),
 	}
 	if _, err := exec.LookPath(command[0]); err != nil {
 		return o, usagef("the command cannot be run: %w", err)

@@ -224,8 +224,8 @@ func TestEventLines(t *testing.T) {
 		{Kind: "suspected", At: at, Member: &httpapi.Member{Name: "n3", Addr: "10.0.0.3:7946", State: "suspect"}, By: []string{"n1"}, Reason: "no ack"},
 		{Kind: "failed", At: at, Member: &httpapi.Member{Name: "n\x1b3", Addr: "10.0.0.3:7946", State: "failed"}, By: []string{"n1", "n2", "n5"}, Reason: "nobody\nrefuted it"},
 		{Kind: "condition", At: at, Condition: "minority", Reason: "2 of 5"},
-		{Kind: httpapi.EventService, At: at, Reason: "web on n4 is failing", Service: &httpapi.ServiceEvent{Name: "web", Served: true, ServiceInstance: httpapi.ServiceInstance{Node: "n4", State: "failing", Reason: "HTTP\n503"}}},
-		{Kind: httpapi.EventService, At: at, Service: &httpapi.ServiceEvent{Name: "web", Gone: true, ServiceInstance: httpapi.ServiceInstance{Node: "n4", State: "failing"}}},
+		{Kind: httpapi.EventService, At: at, Reason: "web on n4 is failing", Service: &httpapi.ServiceEvent{Name: "web", Served: true, Node: "n4", State: "failing", Reason: "HTTP\n503"}},
+		{Kind: httpapi.EventService, At: at, Service: &httpapi.ServiceEvent{Name: "web", Gone: true, Node: "n4", State: "failing"}},
 		{Kind: httpapi.EventLost, At: at, Lost: 1},
 		{Kind: httpapi.EventReset, At: at},
 	} {

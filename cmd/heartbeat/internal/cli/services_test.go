@@ -16,7 +16,7 @@ func sampleInstances() httpapi.ServiceAnswer {
 	}
 	draining := instance("n2", "10.0.0.2:8080", "draining", "deploy of 2.5", time.Minute)
 	draining.Until = moments(at.Add(9 * time.Minute))
-	return httpapi.ServiceAnswer{ServicesView: httpapi.ServicesView{Node: "n1", Condition: "connected", At: at, EventID: "0badcafe-9"}, Name: "web", Instances: []httpapi.ServiceInstance{
+	return httpapi.ServiceAnswer{Node: "n1", Condition: "connected", At: at, EventID: "0badcafe-9", Name: "web", Instances: []httpapi.ServiceInstance{
 		instance("n1", "10.0.0.1:8080", "passing", "", 2*time.Hour), draining,
 		instance("n3", "10.0.0.3:8080", "warning", "the disk is 91% full", 3*time.Minute), instance("n4", "10.0.0.4:8080", "failing", "HTTP 503", 12*time.Second),
 		instance("n5", "10.0.0.5:8080", "lost", "its node failed", 3*time.Second), instance("n6", "10.0.0.6:8080", "unwatched", "its agent has stopped, but it accepts connections", time.Second),

@@ -129,8 +129,7 @@ func TestFileErrorsNamePlaceAndNearestKey(t *testing.T) {
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			err := check(file)
-			var problems *Error
-			if !errors.As(err, &problems) {
+			if _, ok := errors.AsType[*Error](err); !ok {
 				t.Fatalf("check(%s) = %v, want an *Error", file, err)
 			}
 			got := err.Error() + "\n"

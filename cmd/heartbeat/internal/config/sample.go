@@ -113,7 +113,7 @@ func ShortDuration(text string) string {
 func wrap(text string, width int) []string {
 	var lines []string
 	room := 0
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		if size := utf8.RuneCountInString(word); size < room {
 			lines[len(lines)-1] += " " + word
 			room -= 1 + size

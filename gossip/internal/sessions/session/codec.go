@@ -157,7 +157,7 @@ func decodeItem(b []byte) (r Release, err error) {
 
 // decode replaces the record and reuses its slices.
 func (r *record) decode(b []byte) error {
-	*r = record{Delta: Delta{Copy: Copy{Sessions: r.Sessions[:0], Ended: r.Ended[:0]}, Gone: r.Gone[:0]}}
+	*r = record{Sessions: r.Sessions[:0], Ended: r.Ended[:0], Gone: r.Gone[:0]}
 	f := fields{rest: b}
 	for f.next() {
 		var item Release

@@ -56,7 +56,7 @@ func (m merged) records(yield func(*record) bool) {
 }
 
 func (of runShard) record(version uint64) *record {
-	return &record{kind: mergedShard, run: of.run, Delta: Delta{Copy: Copy{Page: of.shard, Version: version}}}
+	return &record{kind: mergedShard, run: of.run, Page: of.shard, Version: version}
 }
 
 // Merged reports whether the table already includes that copy from an earlier run.

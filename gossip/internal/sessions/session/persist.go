@@ -170,7 +170,7 @@ func (c *Copies) saveShard(b *Batch, of shardOf, deletions bool) {
 	}
 	save := func(kind recordKind, run uint64, shard Copy) {
 		shard.Page = of.page
-		r := record{Delta: Delta{Copy: shard}, kind: kind, run: run, owner: of.owner, process: o.process}
+		r := record{Copy: shard, kind: kind, run: run, owner: of.owner, process: o.process}
 		if deletions || !r.deletes() {
 			b.add(&r)
 		}

@@ -96,8 +96,8 @@ func TestTestimonyQueueHasRoomForAQuorum(t *testing.T) {
 		witnesses := long("w", tt.witnesses)
 		refused := make([]bool, len(witnesses))
 		refused[len(refused)-1] = true
-		o.Testify(membership.Testify{Findings: membership.Findings{Subject: subject, Incarnation: math.MaxUint32, Witnesses: witnesses, Refused: refused,
-			Hearers: long("h", tt.hearers), Age: time.Hour, Before: time.Hour}})
+		o.Testify(membership.Testify{Subject: subject, Incarnation: math.MaxUint32, Witnesses: witnesses, Refused: refused,
+			Hearers: long("h", tt.hearers), Age: time.Hour, Before: time.Hour})
 		sent := o.testimonies.Take(packet.Message, tt.packet-packet.MaxFrame+packet.Message)
 		if len(sent) != 1 {
 			t.Errorf("%+v: %d messages", tt, len(sent))
@@ -127,10 +127,10 @@ func TestTestimonyQueueKeepsTheNewest(t *testing.T) {
 	for i := range names {
 		names[i] = fmt.Sprint(i, strings.Repeat("x", 100))
 	}
-	o.Testify(membership.Testify{Findings: membership.Findings{Subject: "n1", Incarnation: 1, Witnesses: names[:2]}})
-	o.Testify(membership.Testify{Findings: membership.Findings{Subject: "n1", Incarnation: 1, Witnesses: names, Age: 1000 * time.Hour}})
-	o.Testify(membership.Testify{Findings: membership.Findings{Subject: "n2", Incarnation: 1, Witnesses: names[:1]}})
-	o.Testify(membership.Testify{Findings: membership.Findings{Subject: "n3", Incarnation: 1, Witnesses: names[:1]}, Quietly: true})
+	o.Testify(membership.Testify{Subject: "n1", Incarnation: 1, Witnesses: names[:2]})
+	o.Testify(membership.Testify{Subject: "n1", Incarnation: 1, Witnesses: names, Age: 1000 * time.Hour})
+	o.Testify(membership.Testify{Subject: "n2", Incarnation: 1, Witnesses: names[:1]})
+	o.Testify(membership.Testify{Subject: "n3", Incarnation: 1, Witnesses: names[:1], Quietly: true})
 	if n := o.testimonies.Len(); n != 2 {
 		t.Fatalf("%d messages wait, want one for each subject", n)
 	}

@@ -32,7 +32,7 @@ func TestShareOfUserMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 		o.Relay(uint64(i)+1, order)
-		o.Testify(membership.Testify{Findings: membership.Findings{Subject: fmt.Sprint("n", i), Incarnation: 1, Witnesses: []string{"n1"}}})
+		o.Testify(membership.Testify{Subject: fmt.Sprint("n", i), Incarnation: 1, Witnesses: []string{"n1"}})
 	}
 	seen := make(map[string]int)
 	for range 2 {

@@ -56,7 +56,7 @@ func TestCommandWorksInAnyTerminal(t *testing.T) {
 	for executable, want := range map[string]string{
 		installed: "heartbeat", "/src/bin/heartbeat": "/src/bin/heartbeat", "/it's mine/heartbeat": `'/it'\''s mine/heartbeat'`,
 	} {
-		d := demo{Options: Options{Executable: executable}}
+		d := demo{Executable: executable}
 		if got := d.command(); got != want {
 			t.Errorf("%s is started by %s, want %s", executable, got, want)
 		}

@@ -93,7 +93,7 @@ func (a *API) registerCheck(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	instance, name := o.text("service_id"), o.peek("name")
-	d := &definition{ServiceRegistration: httpapi.ServiceRegistration{ID: instance, Tags: map[string]string{}}}
+	d := &definition{ID: instance, Tags: map[string]string{}}
 	refuseMesh(o)
 	d.readCheck(o, name)
 	c, status := d.Checks[0], cmp.Or(d.ttlStatus, o.text("status"))

@@ -582,12 +582,12 @@ func TestConsulAccess(t *testing.T) {
 func TestStatusOfAnInstance(t *testing.T) {
 	for want, instances := range map[string][]gossip.Instance{
 		passing: {
-			{Service: gossip.Service{State: gossip.ServiceUnwatched}, Serving: true},
-			{Service: gossip.Service{State: gossip.ServiceFailing}, Serving: true, FailOpen: true},
+			{State: gossip.ServiceUnwatched, Serving: true},
+			{State: gossip.ServiceFailing, Serving: true, FailOpen: true},
 		},
 		critical: {
-			{Service: gossip.Service{State: gossip.ServiceLost}},
-			{Service: gossip.Service{State: gossip.ServiceWarning, ZeroWeight: true}},
+			{State: gossip.ServiceLost},
+			{State: gossip.ServiceWarning, ZeroWeight: true},
 		},
 	} {
 		for _, i := range instances {

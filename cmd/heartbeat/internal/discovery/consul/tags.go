@@ -109,9 +109,9 @@ func taggedAddresses(s gossip.Service) map[string]taggedAddress {
 	}
 	for key, value := range s.Tags {
 		if name, ok := strings.CutPrefix(key, addressPrefix); ok && isReserved(key) {
-			space := strings.LastIndexByte(value, ' ')
-			if port, err := strconv.ParseUint(value[space+1:], 10, 16); err == nil && space >= 0 {
-				all[name] = taggedAddress{value[:space], uint16(port)}
+			address, digits, _ := strings.CutLast(value, " ")
+			if port, err := strconv.ParseUint(digits, 10, 16); err == nil {
+				all[name] = taggedAddress{address, uint16(port)}
 			} else { // a service file may omit the port
 				all[name] = taggedAddress{value, s.Port}
 			}

@@ -30,7 +30,7 @@ type answer struct {
 
 // answer takes a question whose name is in lower case.
 func (z *zone) answer(q dns.Question, locality string) *answer {
-	a := &answer{Msg: dns.Msg{Question: []dns.Question{q}}, zone: z, q: q, locality: locality}
+	a := &answer{Question: []dns.Question{q}, zone: z, q: q, locality: locality}
 	transfer := q.Qtype == dns.TypeAXFR || q.Qtype == dns.TypeIXFR
 	if !dns.IsSubDomain(z.name, q.Name) || q.Qclass != dns.ClassINET && q.Qclass != dns.ClassANY || transfer {
 		a.Rcode = dns.RcodeRefused

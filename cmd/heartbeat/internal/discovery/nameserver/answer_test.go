@@ -59,8 +59,8 @@ func member(name, addr string, state membership.State) membership.Member {
 
 func instance(node, addr string, state gossip.ServiceState, weight uint8) gossip.Instance {
 	return gossip.Instance{
-		Service: gossip.Service{Addr: netip.MustParseAddr(addr), Port: 8080, Weight: weight, State: state},
-		Node:    node, Serving: state == gossip.ServicePassing || state == gossip.ServiceWarning,
+		Addr: netip.MustParseAddr(addr), Port: 8080, Weight: weight, State: state,
+		Node: node, Serving: state == gossip.ServicePassing || state == gossip.ServiceWarning,
 	}
 }
 
@@ -86,7 +86,7 @@ func sample() *cluster {
 				tagged("10.0.0.1", 80, nil),
 			},
 			"App":    {tagged("10.0.0.1", 81, map[string]string{"version": "v3", "consul.check_id": "http"})},
-			"syslog": {{Service: gossip.Service{Host: "Logs.example", Port: 514, Protocol: "udp", Weight: 1}, Serving: true}},
+			"syslog": {{Host: "Logs.example", Port: 514, Protocol: "udp", Weight: 1, Serving: true}},
 			"six":    {tagged("fd00::", 80, nil)},
 			"Db":     {instance("n2", "10.0.0.2", gossip.ServiceFailing, 100)},
 		},

@@ -42,8 +42,8 @@ type Instance struct {
 // placeholder stands in for an empty service, because most load balancers reject an empty server list. TCP cannot
 // connect to a multicast address. Loopback would reach some local server if the template supplies its own port.
 var placeholder = Instance{
-	endpoint: endpoint{Node: "none", RawNode: "none", Addr: "224.0.0.0:1", Host: "224.0.0.0", Port: 1, State: "lost"},
-	Weight:   1, ID: "none", Protocol: "tcp",
+	Node: "none", RawNode: "none", Addr: "224.0.0.0:1", Host: "224.0.0.0", Port: 1, State: "lost",
+	Weight: 1, ID: "none", Protocol: "tcp",
 }
 
 const (

@@ -64,7 +64,7 @@ func parse(file string, data []byte, flags Flags) ([]*Task, []claim, []config.Pr
 }
 
 func (p *parser) task(k *kind, name, body *yaml.Node) *Task {
-	t := &Task{name: name.Value, place: p.Place(name), spec: spec{kind: k, dir: "/"}}
+	t := &Task{name: name.Value, place: p.Place(name), kind: k, dir: "/"}
 	if !taskName().MatchString(t.name) {
 		p.Wrong(name, "%q is not a task name: use 1 to 63 letters, digits, '.', '_' and '-', and begin with a letter or digit", t.name)
 		return t

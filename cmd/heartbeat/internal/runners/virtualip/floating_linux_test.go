@@ -32,7 +32,7 @@ func wire(t *testing.T) (heard func() []byte) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = ns.Close() })
-	near := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "near"}, PeerName: "far"}
+	near := &netlink.Veth{Name: "near", PeerName: "far"}
 	if err := netlink.LinkAdd(near); err != nil {
 		t.Fatal(err)
 	}

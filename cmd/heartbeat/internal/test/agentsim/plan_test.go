@@ -89,7 +89,7 @@ type planner struct {
 // newPlan draws a cluster, and faults of the given kinds. Consecutive seeds take turns in the style of their plans, so
 // that a short search has all.
 func newPlan(seed uint64, kinds []string) plan {
-	p := &planner{plan: plan{Seed: seed}, Rand: rand.New(rand.NewPCG(seed, 0)), kinds: kinds}
+	p := &planner{Seed: seed, Rand: rand.New(rand.NewPCG(seed, 0)), kinds: kinds}
 	p.Hosts, p.Rejoin = oneOf(p.Rand, 3, 3, 4, 4, 5, 5, 7), p.IntN(4) == 0
 	p.Workloads = strings.Fields(oneOf(p.Rand, "sessions state", "sessions moves", "sessions backlog state", "state",
 		"leads", "leads"))

@@ -153,7 +153,7 @@ func firstProcess(nspawn int) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	for _, child := range strings.Fields(string(children)) {
+	for child := range strings.FieldsSeq(string(children)) {
 		status, err := os.ReadFile("/proc/" + child + "/status")
 		if err == nil && strings.Contains(string(status), "\nNSpid:\t"+child+"\t1\n") {
 			return strconv.Atoi(child)

@@ -177,7 +177,7 @@ func outputPattern(shown string) *regexp.Regexp {
 	shown = regexp.MustCompile(`\d+s ago`).ReplaceAllString(shown, "AGE ")
 	shown = regexp.MustCompile(`n\d+ suspects`).ReplaceAllString(shown, "n... suspects")
 	var words []string
-	for _, word := range strings.Fields(shown) {
+	for word := range strings.FieldsSeq(shown) {
 		switch {
 		case word == "AGE":
 			word = `[\w.]+ ago`

@@ -75,8 +75,8 @@ func (p *simulated) testEightNodes(t *testing.T) {
 func newSimulated(t *testing.T, compose []string) *simulated {
 	id := fmt.Sprintf("%d%03d", os.Getpid(), rand.IntN(1000))
 	p := &simulated{
-		project: project{t: t, name: "heartbeat-simulate-" + id, root: repository(t), compose: compose},
-		subnet:  freeSubnet(t, 200, 50), reports: t.TempDir(), image: "heartbeat:simulate-" + id,
+		t: t, name: "heartbeat-simulate-" + id, root: repository(t), compose: compose,
+		subnet: freeSubnet(t, 200, 50), reports: t.TempDir(), image: "heartbeat:simulate-" + id,
 		probe: filepath.Join(t.TempDir(), "probe"),
 	}
 	uid, gid := owner()
@@ -160,8 +160,7 @@ func exitCode(err error) int {
 	if err == nil {
 		return 0
 	}
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return exit.ExitCode()
 	}
 	return -1

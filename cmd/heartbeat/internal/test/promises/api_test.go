@@ -82,8 +82,8 @@ func routes(v reflect.Value, depth int) []string {
 			lines = append(lines, route.FieldByName("Method").String()+" "+route.FieldByName("Path").String())
 		}
 	case v.Kind() == reflect.Struct && depth > 0:
-		for i := range v.NumField() {
-			lines = append(lines, routes(v.Field(i), depth-1)...)
+		for _, field := range v.Fields() {
+			lines = append(lines, routes(field, depth-1)...)
 		}
 	}
 	return lines

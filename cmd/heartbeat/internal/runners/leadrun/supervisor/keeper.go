@@ -58,7 +58,7 @@ func Main(command []string) error {
 	if err := in.Decode(&first); err != nil {
 		return fmt.Errorf("`heartbeat lead run` exited before it sent the lease: %w", err)
 	}
-	k := &keeper{sentence: sentence{Lease: first.Lease}, killer: killer{name: command[0]}}
+	k := &keeper{Lease: first.Lease, name: command[0]}
 	out := json.NewEncoder(result)
 	if err := k.run(command, in, out); err != nil {
 		k.result.Problem = err.Error()

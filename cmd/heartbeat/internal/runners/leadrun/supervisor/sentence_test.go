@@ -9,8 +9,8 @@ import (
 
 func TestSentence(t *testing.T) {
 	const s = time.Second
-	lease := sentence{Lease: Lease{Until: 10 * s, Length: 3 * s, Notice: 3 * s, Grace: 5 * s}}
-	short := sentence{Lease: Lease{Until: 10 * s, Length: s, Notice: 200 * time.Millisecond, Grace: 5 * s}}
+	lease := sentence{Until: 10 * s, Length: 3 * s, Notice: 3 * s, Grace: 5 * s}
+	short := sentence{Until: 10 * s, Length: s, Notice: 200 * time.Millisecond, Grace: 5 * s}
 	asked := func(at time.Duration) sentence { l := lease; l.asked = at; return l }
 	killed := lease
 	killed.now = true
