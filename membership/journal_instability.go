@@ -25,7 +25,7 @@ type Interruption uint8
 
 // The interruptions, from the least specific to the most.
 const (
-	Outage Interruption = iota // it was suspected, and a witness got no answer either
+	Outage Interruption = iota // it was suspected, and two witnesses got no answer either
 	Pause                      // its process did not run, by its own report
 	Crash                      // it became a new process without a leave
 )
@@ -41,9 +41,15 @@ type Instability struct {
 
 // pastSuspicion is what the journal has about one incarnation of a member.
 type pastSuspicion struct {
-	since             time.Duration
-	accuser           string // the first one
-	witnessed, failed bool
+	since     time.Duration
+	accuser   string // the first one
+	witnesses []string
+	failed    bool
+}
+
+// witnessed needs two witnesses, because one may be at the other end of a cut link.
+func (s pastSuspicion) witnessed() bool {
+	return slices.ContainsFunc(s.witnesses, func(name string) bool { return name != s.witnesses[0] })
 }
 
 // interruptions has the times of a member's interruptions, by kind. A pause or a crash can be an outage too.
@@ -115,10 +121,10 @@ func (c *Core) ownOutages(past map[string]map[uint32]pastSuspicion) map[string][
 	for member, suspicions := range past {
 		var times []time.Duration
 		for _, s := range suspicions {
-			if s.witnessed {
+			if s.witnessed() {
 				times = append(times, s.since)
 			}
-			if s.witnessed && s.failed {
+			if s.witnessed() && s.failed {
 				verdicts[member]++
 			}
 		}
@@ -160,7 +166,7 @@ func (j *journal) interruptions(from time.Duration) (map[string]map[uint32]pastS
 		case entry.kind == EntryAccused:
 			s.accuser = entry.by
 		case entry.kind == EntryTestified:
-			s.witnessed = true
+			s.witnesses = append(s.witnesses, entry.by)
 		case changes[entry.kind] == ChangeFailed:
 			s.failed = true
 		case reason.Evidence(entry.why) == "new_process":

@@ -139,6 +139,19 @@ func TestLossThatBeginsOnSlowLinksIsNamed(t *testing.T) {
 	})
 }
 
+func TestOneLinkFaultDoesNotHideBlockedTCP(t *testing.T) {
+	const noTCP = "{at: 20s, for: 10m, link: {from: n5, to: n1..n4, both: true, cut: true, only: tcp}}"
+	for _, first := range []string{"delay: 200ms", "cut: true, only: udp"} {
+		runTimeline(t, "{at: 0s, for: 10m, link: {from: n2, to: [n1, n3, n4, n5], both: true, "+first+"}}, "+noTCP, func(r linkRun) {
+			time.Sleep(110 * time.Second)
+			status := r.status(t, 0)
+			if !hasKind(status.Incidents, "tcp-blocked") || len(problemsWithCode(status, "repeated_suspicions_seen")) > 0 {
+				t.Errorf("beside %s: %s: %+v", first, status.Headline, status.Problems)
+			}
+		})
+	}
+}
+
 func TestFirewallOfOneHostIsOneProblem(t *testing.T) {
 	runTimeline(t, "{at: 0s, for: 5m, link: {from: n1..n4, to: n5, both: true, cut: true, only: tcp}}", func(r linkRun) {
 		time.Sleep(3 * time.Minute)

@@ -81,3 +81,14 @@ func TestDelayHidesNoLoss(t *testing.T) {
 		t.Errorf("status names no loss in %d of %d runs: %v", len(misses), seeds, misses)
 	}
 }
+
+func TestOutagesAreNamedInAClusterOfThree(t *testing.T) {
+	const text = "version: 1\nname: outages\ncluster: {nodes: 3, join: {converged: true}, warmup: 10s}\nduration: 20m\n" +
+		"timeline: [{at: 0s, for: 15s, every: 70s, times: 3, partition: {shape: isolate, node: n3}}]\n"
+	runLinkScenario(t, text, 3, 1, func(r linkRun) {
+		time.Sleep(250 * time.Second)
+		if p := problemsWithCode(r.status(t, 0), "repeated_suspicions_seen"); len(p) != 1 || p[0].Subject != "n3" {
+			t.Errorf("want one problem about n3, got %+v", p)
+		}
+	})
+}
