@@ -28,7 +28,7 @@ func TestDocsAreComplete(t *testing.T) {
 	for _, v := range []any{Agent{}, AgentRequest{}, Done{}, FaultsRequest{}, Faults{}, LeaseRequest{}, ClearRequest{}, Gate{}, Clock{}, Capabilities{},
 		kernelfault.Fault{}, kernelfault.Active{}, kernelfault.Effect{}, kernelfault.Capability{}} {
 		for _, f := range reflect.VisibleFields(reflect.TypeOf(v)) {
-			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" {
+			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
 				needs("field", name)
 			}
 		}
