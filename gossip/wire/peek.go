@@ -109,12 +109,14 @@ type Peeker struct {
 	plainToo   bool // with keys, packets in plain text are read as well
 	expandTo   int  // bounds what one packet expands to
 	opener     opener
-	scratch    sync.Pool   // of *scratch
 	digests    atomic.Bool // read the payload of acks
 	packets    atomic.Uint64
 	unreadable atomic.Uint64
 	messages   [kindEnd]atomic.Uint64
 }
+
+// scratches is no field of Peeker, because the simulator's runtime never releases a pool, nor what contains it.
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
 // NewPeeker returns a Peeker for packets with the given label, which may be empty. keys, if not nil, returns the
 // installed keys, the primary first. It is called for each packet, so a rotation takes effect at once. If there are
@@ -125,7 +127,6 @@ func NewPeeker(label string, keys func() [][]byte, options ...PeekerOption) *Pee
 		label:    []byte(label),
 		keys:     keys,
 		expandTo: maxExpanded,
-		scratch:  sync.Pool{New: func() any { return new(scratch) }},
 	}
 	for _, option := range options {
 		option(p)
@@ -223,7 +224,7 @@ type walk struct {
 func (w *walk) release() {
 	if w.scratch != nil {
 		w.scratch.expanded = w.scratch.expanded[:0]
-		w.p.scratch.Put(w.scratch)
+		scratches.Put(w.scratch)
 	}
 }
 
@@ -242,7 +243,7 @@ func (w *walk) fail(err error) {
 
 func (w *walk) buffers() *scratch {
 	if w.scratch == nil {
-		w.scratch = w.p.scratch.Get().(*scratch)
+		w.scratch = scratches.Get().(*scratch)
 	}
 	return w.scratch
 }

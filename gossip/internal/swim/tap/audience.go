@@ -2,6 +2,7 @@ package tap
 
 import (
 	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -61,6 +62,7 @@ func (t *Tap) mayHear(a Audience, s wire.Seen, addressed string) bool {
 
 // outgoing is the state of reading one outbound packet. It is pooled, because a closure would allocate for each packet.
 type outgoing struct {
+	tap   *Tap // nil in the pool, which would keep a stopped node in memory
 	to    string
 	addr  netip.AddrPort
 	there Audience
@@ -73,9 +75,12 @@ type outgoing struct {
 	visit func(wire.Seen)
 }
 
-func (t *Tap) newOutgoing() any {
+var outgoings = sync.Pool{New: newOutgoing}
+
+func newOutgoing() any {
 	o := new(outgoing)
 	o.visit = func(s wire.Seen) {
+		t := o.tap
 		t.see(s, membership.SourceOutbound)
 		o.whole = o.whole && t.mayHear(o.there, s, o.to)
 		o.acks = o.acks || s.Kind == wire.Ack && s.SeqNo >= wire.OwnPings
@@ -109,8 +114,8 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) (rest []byte, gossip b
 	if err == nil {
 		there = t.AudienceOf(addr)
 	}
-	o := t.outgoing.Get().(*outgoing)
-	*o = outgoing{to: to.Name, addr: peers.PlainAddr(addr), there: there, whole: true, visit: o.visit}
+	o := outgoings.Get().(*outgoing)
+	*o = outgoing{tap: t, to: to.Name, addr: peers.PlainAddr(addr), there: there, whole: true, visit: o.visit}
 	if thin := t.thins(to.Name); there != Agents || thin {
 		err = t.peeker.Peek(b, o.visit)
 		if there != Agents && (!o.whole || err != nil) {
@@ -134,7 +139,8 @@ func (t *Tap) outboundTo(to memberlist.Address, b []byte) (rest []byte, gossip b
 		b = nil
 	}
 	gossip = o.news && !o.probe && err == nil
-	t.outgoing.Put(o)
+	o.tap = nil
+	outgoings.Put(o)
 	return b, gossip
 }
 
