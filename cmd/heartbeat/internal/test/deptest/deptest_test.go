@@ -200,6 +200,14 @@ func TestImports(t *testing.T) {
 			forbid: func(p string) bool { return under(p, module+"/simulator", "testing") },
 			deep:   true,
 		},
+		{
+			who:    module,
+			reason: "the agent shares its binary with `fault partition`, and Compose's loader would cost it 3 MB of memory",
+			forbid: func(p string) bool {
+				const composeGo = "github.com/compose-spec/compose-go/v2"
+				return under(p, composeGo) && !under(p, composeGo+"/dotenv", composeGo+"/template")
+			},
+		},
 	}
 	for _, engine := range engines {
 		rules = append(rules, rule{
