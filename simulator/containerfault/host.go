@@ -12,8 +12,8 @@ import (
 // HostName stands for the engine's host in a group. No container or service can have that name.
 //
 // The host gets no rules, because a mistake there could lock the user out. Instead, the containers of the other groups
-// match all of its addresses. That includes the gateways, from which calls to a published port of localhost arrive. Those
-// containers also apply the host's side of the fault, to the packets that they send to it.
+// match all of its addresses. That includes the gateways, from which calls to a published port of localhost arrive.
+// Those containers also apply the host's side of the fault, to the packets that they send to it.
 const HostName = "@host"
 
 // hostGroup returns the index of the group that has the host, or -1.
