@@ -189,15 +189,15 @@ func (s *Survey) shorten(findings []Finding) []Finding {
 
 // withoutMirrored lists a link that both ends report once, under the member that more nodes complain about.
 func withoutMirrored(findings []Finding) (kept []Finding) {
-	about := make(map[[2]string]Finding)
+	about := make(map[[3]string]Finding)
 	for _, f := range findings {
 		if lookup(f.Code).Mutual {
-			about[[2]string{f.Code, f.Subject}] = f
+			about[[3]string{f.Code, f.namedFault(), f.Subject}] = f
 		}
 	}
 	for _, f := range findings {
 		f.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(node string) bool {
-			mirror := about[[2]string{f.Code, node}]
+			mirror := about[[3]string{f.Code, f.namedFault(), node}]
 			_, reported := slices.BinarySearch(mirror.Nodes, f.Subject)
 			return reported && cmp.Or(len(mirror.Nodes)-len(f.Nodes), cmp.Compare(f.Subject, node)) > 0
 		})
