@@ -40,6 +40,9 @@ func TestWhyEndsWithThePresent(t *testing.T) {
 		{"{at: 0s, kill: n5}, {at: 10s, for: 1m, partition: {shape: isolate, node: n5}}", "silent", 2 * time.Second},
 		{"{at: 0s, for: 1m, pause: n5}", "stalled", 2 * time.Second},
 		{"{at: 0s, for: 1m, " + deafN5 + "}", "only_sends", 2 * time.Second},
+		{"{at: 0s, for: 1m, link: {from: n1..n4, to: n5, reject: true}}", "only_sends", 2 * time.Second},
+		{"{at: 0s, for: 1m, link: {from: n1..n4, to: n5, reject: true, reset: true}}", "only_sends", 2 * time.Second},
+		{"{at: 25s, for: 1m, link: {from: n1..n4, to: n5, cut: true, only: udp}}, {at: 25s, kill: n5}", "stopped", 2 * time.Second},
 		{"{at: 0s, for: 2s, pause: n5}", "", 0},
 	} {
 		runTimeline(t, c.timeline, func(r linkRun) {

@@ -152,6 +152,10 @@ func (m *Monitor) examine(parent context.Context, member membership.Member) Exam
 	if heard := m.host.LastHeard(member); heard.After(member.Since.Add(time.Second)) {
 		e.LastHeard = heard
 	}
+	refused := byTCP.Refused || m.host.Refused(member, began)
+	sends := !e.LastHeard.IsZero() && m.heardLately(member)
+	// A firewall can refuse packets for an agent that runs. But an agent that leaves goes on sending until it exits.
+	runs := sends && member.State != membership.Left
 	switch {
 	case byUDP:
 		e.Presence = Answers
@@ -163,9 +167,9 @@ func (m *Monitor) examine(parent context.Context, member membership.Member) Exam
 		e.Presence = Relayed
 	case byTCP.Accepted:
 		e.Presence = Stalled
-	case m.host.Refused(member, began) || (byTCP.Refused && !m.heardLately(member)):
+	case refused && !runs:
 		e.Presence = Stopped
-	case !e.LastHeard.IsZero() && m.heardLately(member):
+	case sends:
 		e.Presence = OnlySends
 	default:
 		e.Presence = Silent
