@@ -56,8 +56,10 @@ func TestFileDiffers(t *testing.T) {
 
 	write("[" + a + "," + b + "," + c + "]")
 	k.mu.Lock() // as by a change whose write hangs
-	if !k.FileDiffers() || !k.FileDiffers() {
-		t.Error("while the disk hangs, the result is not the previous one")
+	for range 2 {
+		if !k.FileDiffers() {
+			t.Error("while the disk hangs, the result is not the previous one")
+		}
 	}
 	k.mu.Unlock()
 	if settled(k) {
