@@ -102,7 +102,9 @@ func (w members) checkListed(p *process, h *host, m membership.Member, known boo
 	if h.running() == nil || h == p.host || oldLeave {
 		return
 	}
-	d := deadline{h.lastStart, max(p.host.lastApart(h), h.probationEnd(m)), healLimit}
+	// A suspicion during a probation clears its flag, and the member stays listed as failed.
+	probation := max(h.probationEnd(m), w.seen[sighting{p, h}].onProbation)
+	d := deadline{h.lastStart, max(p.host.lastApart(h), probation), healLimit}
 	if m.State == membership.Suspect && m.Addr != h.addr(gossipPort) { // a node that resumes "refuses the new ones"
 		d.disturbed = max(d.disturbed, p.host.lastPaused+10*w.slowness())
 	}

@@ -36,6 +36,7 @@ type process struct {
 	synchronized   func() bool
 	stopping, dead bool
 	lastReady      float64 // when it was last synchronized
+	lastAlone      float64 // when it last knew no other member
 	pausedAt       float64 // when its latest pause began
 	seeds          []string
 	hadCompany     bool       // another agent has run on its side of the network
