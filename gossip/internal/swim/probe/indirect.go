@@ -2,6 +2,7 @@ package probe
 
 import (
 	"slices"
+	"time"
 
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -52,4 +53,16 @@ const smallCluster = 16
 // smaller side of a partition does not accuse the whole of the other side.
 func (p *probe) nacked() bool {
 	return 2*p.nacks > len(p.asked) || p.nacks > 0 && p.cfg.PeerTable.Held() <= smallCluster
+}
+
+// nacksDue is when the last nack should have arrived. A relay sends it after its own probe timeout, and it takes that
+// relay's round trip too. In a large cluster, most relays have not been measured yet, and count as far as the subject.
+func (p *probe) nacksDue() (due time.Duration) {
+	for _, relay := range p.asked {
+		if _, measured := p.cfg.PeerTable.RTT(relay); !measured {
+			relay = p.subject.Name
+		}
+		due = max(due, p.relaysAt+p.cfg.ProbeTimeout+p.atLeast(0, relay))
+	}
+	return due
 }

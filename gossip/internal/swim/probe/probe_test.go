@@ -191,6 +191,24 @@ func TestRoutineProbe(t *testing.T) {
 	}
 }
 
+func TestRoutineProbeWaitsForDistantRelays(t *testing.T) {
+	for _, rtt := range []time.Duration{320 * time.Millisecond, 450 * time.Millisecond, 700 * time.Millisecond} {
+		for _, measured := range [][]string{{"n2", "n3", "n4"}, {"n2"}, {"n3", "n4"}} {
+			synctest.Test(t, func(t *testing.T) {
+				n := (&network{direct: lost, relayed: lost, control: rtt}).start(t, 4)
+				for _, name := range measured {
+					n.prober.cfg.PeerTable.Answered(name, rtt)
+				}
+				n.prober.Probe(t.Context(), member(2))
+				time.Sleep(5 * time.Second)
+				if !told[membership.Accused](n) {
+					t.Errorf("no accusation at a round trip of %v, measured to %v", rtt, measured)
+				}
+			})
+		}
+	}
+}
+
 // An unhealthy node may be the reason for the silence, so each point of its score adds the usual wait once more.
 func TestUnhealthyNodeAccusesLater(t *testing.T) {
 	for score := range 4 {
