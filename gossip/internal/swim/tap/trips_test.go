@@ -6,8 +6,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/memberlist"
+
 	"heartbeat/gossip/internal/base/health"
+	"heartbeat/gossip/internal/swim/isolation"
 	"heartbeat/gossip/internal/swim/peers"
+	"heartbeat/gossip/wire"
+	"heartbeat/membership"
 )
 
 func TestSlowWithoutAnAccusation(t *testing.T) {
@@ -41,6 +46,43 @@ func TestSlowWithoutAnAccusation(t *testing.T) {
 			}
 			if got := tap.Slow(); got != tt.want {
 				t.Errorf("%s: slow is %v, want %v", tt.name, got, tt.want)
+			}
+		})
+	}
+}
+
+// lossCounter counts the pings that are reported as lost.
+type lossCounter struct {
+	backlogged
+	lost int
+}
+
+func (*lossCounter) Pinging(membership.Target, uint32) {}
+
+func (c *lossCounter) Probed(_ string, _ time.Duration, answered bool) {
+	if !answered {
+		c.lost++
+	}
+}
+
+// After another host has taken a member's name, a relay can still be asked to ping the former address.
+func TestPingOfAFormerAddressIsNoLoss(t *testing.T) {
+	const current, former = "10.0.0.9:1", "10.0.0.3:1"
+	for addr, want := range map[string]int{current: 1, former: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			table, node := peers.NewPeerTable(10, func(int) time.Duration { return time.Minute }), new(lossCounter)
+			table.Joined("n3", netip.MustParseAddrPort(current))
+			table.Settle("n3", true)
+			tap := New(node, Config{
+				Name: "self", PeerTable: table, ProbeInterval: time.Second, ProbeTimeout: time.Second / 2,
+				Health: health.New(time.Second, time.Second/2), Contact: new(isolation.Contact),
+			})
+			tap.cfg.Contact.DisableCheck()
+			tap.outboundTo(memberlist.Address{Name: "n3", Addr: addr}, wire.EncodePing(1, "n3"))
+			time.Sleep(time.Minute)
+			tap.TimePing(2, "other", netip.AddrPort{}) // reports earlier pings as lost
+			if node.lost != want {
+				t.Errorf("an unanswered ping of %s counts as %d losses, want %d", addr, node.lost, want)
 			}
 		})
 	}

@@ -256,3 +256,21 @@ func TestPageShowsFailoversAndDrains(t *testing.T) {
 	b.Do(chromedp.Reload())
 	remembers()
 }
+
+// A restarted agent reports each instance without its earlier state. That report must end an outage on the timeline.
+func TestPageEndsAnOutageAfterARestartOfItsAgent(t *testing.T) {
+	testtier.System(t)
+	t.Parallel() // it mostly waits
+	c := startMonitoredCluster(t)
+	n1, n2 := c.agents[0], c.agents[1]
+	_, address := showPage(t, c.agents[:1])
+	b := openPage(t, address, address)
+	const drains = `tr[data-service=web] .band .left`
+	n2.succeed("drain", "web")
+	eventually(t, b.lists(drains, "title", "n2 draining"))
+
+	n1.restart(func() { n2.succeed("undrain", "web") })
+	eventually(t, b.lists(`tr[data-service=web] td:nth-child(2)`, "innerText.trim()", "3/3 healthy"))
+	eventually(t, b.lists(drains, "title", "n2 draining"))
+	b.shoot("outage-over-a-restart")
+}

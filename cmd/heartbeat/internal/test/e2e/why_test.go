@@ -82,6 +82,7 @@ func TestStrangersPacketsAreNotThoseOfADeadMember(t *testing.T) {
 	cfg := memberlist.DefaultLANConfig()
 	cfg.Name, cfg.LogOutput = "p3", io.Discard
 	cfg.BindAddr, cfg.BindPort = "127.0.0.1", int(killLast(t, agents).Port())
+	cfg.UDPBufferSize = 1 // no room for its gossip: as a member, it would own the address for another reason
 	stranger, err := memberlist.Create(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -104,5 +105,6 @@ func TestStrangersPacketsAreNotThoseOfADeadMember(t *testing.T) {
 		}
 		return nil
 	})
+	eventually(t, n1.sees(2, 1, 0))
 	eventually(t, n1.prints(`another memberlist program, named "p3"`, "why", "n3"))
 }
