@@ -25,7 +25,8 @@ func TestPeersFollowAddresses(t *testing.T) {
 
 	(&watcher{p: p}).followAddresses(t.Context())
 	for i, want := range []string{"{[192.0.2.1 192.0.2.3 192.0.2.4] [192.0.2.1]}", "{[192.0.2.2] []}", "{[192.0.2.2] []}"} {
-		if got := fmt.Sprint(p.peers(i)); got != want {
+		peers := p.peers(i)
+		if got := fmt.Sprintf("{%v %v}", peers.Peers, peers.Outbound); got != want {
 			t.Errorf("target %d has the peers %s, want %s", i, got, want)
 		}
 	}

@@ -49,7 +49,7 @@ func (b *batch) addCounting(s *standing) {
 	switch sent := s.Outbound != s.Effect.OnlyDuplicates(); {
 	case sent:
 		chain, only = chainCountOut, matchOriginal()
-	case s.Outbound:
+	case s.Outbound, s.CountUnicast:
 		only = matchUnicastArrival()
 	}
 	count := append(only, jump(counter))

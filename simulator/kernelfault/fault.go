@@ -99,6 +99,9 @@ type Fault struct {
 	// Outbound makes this the fault that the peers would have for this namespace, if they could be given rules. It
 	// affects the packets that are sent to them, and duplicates those from them. The fault agent does not offer it.
 	Outbound bool `json:"-"`
+	// CountUnicast leaves the peers' broadcasts and multicasts out of [Table.Packets]. They still meet the effect.
+	// [List] does not report it, and the fault agent does not offer it.
+	CountUnicast bool `json:"-"`
 	// Only restricts the fault to one protocol.
 	Only Protocol `json:"only,omitempty"`
 	// Ports restricts the fault to the UDP and TCP packets whose source or destination port is listed, so it covers

@@ -151,6 +151,23 @@ func testHostPaths(t *testing.T, engine privateEngine) {
 		delivers(app, hostAddress+":17000", 0)
 	}, "healed db | app,@host: dropped 20 packets to db, and 0 to app,@host\n")
 
+	t.Log("the host's announcements, such as those of mDNS, do not count")
+	gateway := b.docker("network", "inspect", "-f", "{{(index .IPAM.Config 0).Gateway}}", network)
+	var announcer *net.UDPConn
+	engine.inHost(t, func() (err error) {
+		announcer, err = net.ListenUDP("udp4", &net.UDPAddr{IP: net.ParseIP(gateway)}) // selects the container's network
+		return err
+	})
+	defer announcer.Close()
+	during("db @host", func() {
+		for _, to := range []net.IP{net.IPv4bcast, net.IPv4allsys} {
+			if _, err := announcer.WriteToUDP([]byte("x"), &net.UDPAddr{IP: to, Port: 5353}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		delivers(host, db.LocalAddr().String(), 0)
+	}, "healed db | @host: dropped 5 packets to db, and 0 to @host\n")
+
 	const delay = 500 * time.Millisecond
 	during("db @host --only udp --delay "+delay.String(), func() {
 		for _, path := range paths {
