@@ -19,7 +19,7 @@ import (
 func TestPageOfAThousand(t *testing.T) {
 	testtier.System(t)
 	t.Parallel() // it mostly waits
-	a := newAgent(t, "n1", "LOG_LEVEL=error")
+	a := newAgent(t, "n1", "LOG_LEVEL=error", "ENCRYPTION_KEYRING=none")
 	c := newCrowd(t, a, a.start().Advertise, 999)
 	_, address := showPage(t, []*agent{a})
 	b := openPage(t, address, address)
@@ -63,7 +63,7 @@ func TestPageOfFewAndMany(t *testing.T) {
 	t.Parallel() // it mostly waits
 	for _, size := range []int{3, 300} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
-			a := newAgent(t, "frontend-eu-central-1a-0001", "LOG_LEVEL=error")
+			a := newAgent(t, "frontend-eu-central-1a-0001", "LOG_LEVEL=error", "ENCRYPTION_KEYRING=none")
 			c := newCrowd(t, a, a.start().Advertise, size-1)
 			a.succeed("beat", "nightly-warehouse-export", "--every", "1h", "--fail", "--message", "the disk is full")
 			_, address := showPage(t, []*agent{a})
