@@ -194,9 +194,9 @@ func testDelayAndItsLimit(t *testing.T, b *boxes) {
 	raw, _ := c.SyscallConn()
 	_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 64<<20) })
 
-	const delay = 2 * time.Second
+	const delay = 5 * time.Second // a busy machine must still send more than the queue holds in that time
 	fault := b.partition("a c --for 5m --delay " + delay.String())
-	wantIn(t, fault.out.String(), "delay 2s each way")
+	wantIn(t, fault.out.String(), "delay 5s each way")
 	began := time.Now()
 	c.send(a, 1)
 	back := make(chan time.Duration, 1)
