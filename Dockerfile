@@ -2,7 +2,7 @@
 # file without the build stage (scripts/package/dockerfile.sh), so they need no base image and no network access.
 ARG GO_IMAGE=golang:1.27
 FROM ${GO_IMAGE} AS build
-ENV CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -tags=urfave_cli_no_docs -gcflags=all=-dwarf=false"
+ENV CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false"
 WORKDIR /src
 # These layers outlive a change of the source.
 COPY go.mod go.sum ./

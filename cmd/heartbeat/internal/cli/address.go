@@ -1,6 +1,6 @@
 package cli
 
-import "github.com/urfave/cli/v2"
+import "github.com/urfave/cli/v3"
 
 func (a *app) addressCmd() *cli.Command {
 	return &cli.Command{

@@ -1,15 +1,16 @@
 package cli
 
 import (
+	"context"
 	"os"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/runners/leadrun/until"
 	"heartbeat/cmd/heartbeat/internal/runners/virtualip"
 )
 
-func (a *app) address(c *cli.Context) error {
+func (a *app) address(ctx context.Context, c *cli.Command) error {
 	specs, err := virtualip.Parse(c.Args().Slice(), c.StringSlice("dev"))
 	if err != nil {
 		return usagef("%w", err)
@@ -23,5 +24,5 @@ func (a *app) address(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return virtualip.Hold(c.Context, specs, lease, func(text string) { a.note("%s", text) })
+	return virtualip.Hold(ctx, specs, lease, func(text string) { a.note("%s", text) })
 }

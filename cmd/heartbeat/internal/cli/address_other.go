@@ -3,11 +3,12 @@
 package cli
 
 import (
+	"context"
 	"errors"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
-func (a *app) address(*cli.Context) error {
+func (a *app) address(context.Context, *cli.Command) error {
 	return &failure{code: exitUsage, err: errors.New("`heartbeat address` needs Linux")}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // An alias is a guess that has one meaning, mostly a name from Serf, Consul or Docker. It applies only where no command

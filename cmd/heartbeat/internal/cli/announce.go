@@ -1,9 +1,10 @@
 package cli
 
 import (
+	"context"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -17,15 +18,15 @@ func (a *app) announceCmd() *cli.Command {
 			"  heartbeat announce deploy v2.5\n" +
 			"A node has one text for each of up to 16 keys. An empty text ('') removes the key.",
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.Args().Len() == 1 {
 				return usagef("announce takes a key and a text: heartbeat announce %s TEXT", quoted(c.Args().First()))
 			}
-			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
+			return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 				if c.Args().Len() == 2 {
-					return api.Announce(c.Context, c.Args().Get(0), c.Args().Get(1))
+					return api.Announce(ctx, c.Args().Get(0), c.Args().Get(1))
 				}
-				all, err := api.Announcements(c.Context)
+				all, err := api.Announcements(ctx)
 				if err != nil {
 					return err
 				}
@@ -34,7 +35,7 @@ func (a *app) announceCmd() *cli.Command {
 					t.add(plain(clean(one.Node)), plain(ago(time.Now(), one.At)), plain(clean(one.Key)), plain(clean(one.Text)))
 				}
 				return a.show(c.String("format"), httpapi.Announcements{Announcements: all}, t.sortByName().String())
-			})(c)
+			})(ctx, c)
 		},
 	}
 }

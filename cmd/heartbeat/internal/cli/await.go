@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip/httpapi"
@@ -24,7 +24,7 @@ const (
 
 func agentWithinFlag() cli.Flag {
 	return &cli.DurationFlag{Name: flagAgentWithin, Value: agentWithin, Usage: "wait up to this `DURATION` for the agent to start, then exit with code 3",
-		Action: func(_ *cli.Context, d time.Duration) error {
+		Action: func(_ context.Context, _ *cli.Command, d time.Duration) error {
 			if d < 0 {
 				return usagef("invalid --%s %v: it must not be negative", flagAgentWithin, d)
 			}

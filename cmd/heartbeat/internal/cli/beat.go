@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -28,7 +28,7 @@ func (a *app) beatCmd() *cli.Command {
 			&cli.StringFlag{Name: "message", Aliases: []string{"m"}, Usage: "the reason for --fail, a `TEXT` that all members see"},
 			&cli.BoolFlag{Name: "remove", Usage: "deregister the instance; if a file defines it, remove only the check that a beat added"},
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			var tags map[string]string
 			if c.IsSet("tag") {
 				var err error
@@ -46,16 +46,16 @@ func (a *app) beatCmd() *cli.Command {
 			if c.Bool("fail") && c.Bool("remove") {
 				return usagef("--fail and --remove cannot be combined")
 			}
-			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
+			return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 				name := c.Args().First()
 				if c.Bool("remove") {
-					return a.undoBeat(c.Context, api, name)
+					return a.undoBeat(ctx, api, name)
 				}
 				if c.Bool("fail") {
-					return api.FailTTL(c.Context, name, every, tags, c.String("message"))
+					return api.FailTTL(ctx, name, every, tags, c.String("message"))
 				}
-				return api.Beat(c.Context, name, every, tags)
-			})(c)
+				return api.Beat(ctx, name, every, tags)
+			})(ctx, c)
 		},
 	}
 }

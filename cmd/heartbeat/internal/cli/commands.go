@@ -1,9 +1,10 @@
 package cli
 
 import (
+	"context"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // commands lists the verbs in the order of help.
@@ -57,9 +58,9 @@ func (a *app) commands() []*cli.Command {
 
 // formatFlag is the --format of a verb; the first choice is the default.
 func formatFlag(choices ...string) cli.Flag {
-	return &cli.StringFlag{Name: "format", Aliases: []string{"o"}, Value: choices[0],
+	return &cli.StringFlag{Name: "format", Aliases: []string{"o"}, Value: choices[0], Local: true,
 		Usage:  "output `FORMAT`: " + listedOr(choices),
-		Action: func(_ *cli.Context, v string) error { return oneOf("format", v, choices) },
+		Action: func(_ context.Context, _ *cli.Command, v string) error { return oneOf("format", v, choices) },
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -29,7 +29,7 @@ func (a *app) completionCmd() *cli.Command {
 			"  source <(heartbeat completion zsh)\n" +
 			"  heartbeat completion fish | source\n" +
 			"  heartbeat completion powershell | Out-String | Invoke-Expression",
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			shell := c.Args().First()
 			script, ok := completionScripts[shell]
 			if !ok {
@@ -50,7 +50,7 @@ func (a *app) completeCmd() *cli.Command {
 		Description: "With --shell bash there are two words: the end of the last word, which bash is going\n" +
 			"to replace, and the line up to the cursor.",
 		Flags: []cli.Flag{&cli.StringFlag{Name: "shell", Usage: "format candidates for this `SHELL`: " + listedOr(shells)}},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			words, write := c.Args().Slice(), writerFor(c.String("shell"))
 			if c.String("shell") == "bash" {
 				line, ok := readBashLine(words)
@@ -63,7 +63,7 @@ func (a *app) completeCmd() *cli.Command {
 				words = []string{""}
 			}
 			last := len(words) - 1
-			found, files := a.candidates(c.Context, words[:last], words[last])
+			found, files := a.candidates(ctx, words[:last], words[last])
 			var b strings.Builder
 			for _, candidate := range found {
 				if !strings.HasPrefix(candidate, words[last]) || !typeable(candidate) {
@@ -180,8 +180,8 @@ func (a *app) arguments(ctx context.Context, inv *invocation) (words []string, f
 	if c == nil {
 		return visibleNames(a.root.Commands), false
 	}
-	if len(c.Subcommands) > 0 {
-		return visibleNames(c.Subcommands), false
+	if len(c.Commands) > 0 {
+		return visibleNames(c.Commands), false
 	}
 	_, most := argBounds(c.ArgsUsage)
 	switch {
@@ -212,22 +212,22 @@ func (a *app) arguments(ctx context.Context, inv *invocation) (words []string, f
 // without an answer there are no candidates.
 func (a *app) askedNames(ctx context.Context, inv *invocation) []string {
 	var names []string
-	collect := func(c *cli.Context, api *httpapi.Client) error {
+	collect := func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 		switch strings.Trim(inv.command().ArgsUsage, "[].") {
 		case "NAME":
-			view, err := api.Members(c.Context, httpapi.Filter{})
+			view, err := api.Members(ctx, httpapi.Filter{})
 			if err != nil {
 				return err
 			}
 			names = memberNames(view)
 		case "SERVICE":
-			all, err := api.Services(c.Context)
+			all, err := api.Services(ctx)
 			if err != nil {
 				return err
 			}
 			names = serviceNames(all)
 		case "ID":
-			keys, err := api.Keys(c.Context)
+			keys, err := api.Keys(ctx)
 			if err != nil {
 				return err
 			}
@@ -235,7 +235,7 @@ func (a *app) askedNames(ctx context.Context, inv *invocation) []string {
 				names = append(names, k.ID)
 			}
 		case "KEY":
-			tags, err := api.Tags(c.Context)
+			tags, err := api.Tags(ctx)
 			if err != nil {
 				return err
 			}
@@ -243,13 +243,8 @@ func (a *app) askedNames(ctx context.Context, inv *invocation) []string {
 		}
 		return nil
 	}
-	probe := &cli.App{
-		Flags: globalFlags(), Action: a.ask(collect), HideHelp: true, HideVersion: true,
-		Writer: a.stderr, ErrWriter: a.stderr,
-		ExitErrHandler: func(*cli.Context, error) {},
-		OnUsageError:   onUsageError,
-	}
-	if err := probe.RunContext(ctx, append([]string{"heartbeat"}, inv.globals...)); err != nil {
+	probe := &cli.Command{Flags: globalFlags(), Action: a.ask(collect)}
+	if err := a.execute(ctx, probe, append([]string{"heartbeat"}, inv.globals...)); err != nil {
 		return nil
 	}
 	return names

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -21,7 +21,7 @@ const composeAgentsEnv = "HEARTBEAT_COMPOSE_AGENTS"
 
 // replicaClients returns a client for each agent behind composeAgentsEnv that is not among the command's addresses.
 // There are none outside those services, or if the user has chosen addresses.
-func replicaClients(ctx context.Context, c *cli.Context) (clients []*httpapi.Client, err error) {
+func replicaClients(ctx context.Context, c *cli.Command) (clients []*httpapi.Client, err error) {
 	name, port, err := net.SplitHostPort(os.Getenv(composeAgentsEnv))
 	if err != nil || strings.Join(addresses(c), ",") != os.Getenv("HEARTBEAT_ADDRESS") {
 		return nil, nil

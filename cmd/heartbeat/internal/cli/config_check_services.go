@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/discovery/services"
@@ -16,8 +16,8 @@ import (
 
 // noteUnknownServices warns about tasks whose services are neither in this host's files nor known to its agent. That is
 // no error, because a service can be registered later, or on a host that has not joined yet.
-func (a *app) noteUnknownServices(c *cli.Context, file string, declared tasks.Declarations) {
-	settings, err := config.Resolve(agentSources(c.Context, file))
+func (a *app) noteUnknownServices(ctx context.Context, c *cli.Command, file string, declared tasks.Declarations) {
+	settings, err := config.Resolve(agentSources(ctx, file))
 	if err != nil || !slices.ContainsFunc(declared.Tasks, func(t *tasks.Task) bool { n, _ := t.Services(); return n != nil }) {
 		return // the agent's check reports the error
 	}
@@ -26,7 +26,7 @@ func (a *app) noteUnknownServices(c *cli.Context, file string, declared tasks.De
 	for _, d := range files.Services {
 		known = append(known, d.Name, cmp.Or(d.ID, d.Name))
 	}
-	running := runningServices(c, settings)
+	running := runningServices(ctx, c, settings)
 	known = append(known, running...)
 	for _, t := range declared.Tasks {
 		names, local := t.Services()
@@ -41,13 +41,13 @@ func (a *app) noteUnknownServices(c *cli.Context, file string, declared tasks.De
 }
 
 // runningServices returns the cluster's services, or nil if the agent with these settings does not respond.
-func runningServices(c *cli.Context, settings *config.Settings) (names []string) {
+func runningServices(ctx context.Context, c *cli.Command, settings *config.Settings) (names []string) {
 	api, err := localClient(c, settings)
 	if api == nil || err != nil {
 		return nil
 	}
 	defer api.Close()
-	ctx, cancel := context.WithTimeout(c.Context, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	all, err := api.Services(ctx)
 	if err != nil {

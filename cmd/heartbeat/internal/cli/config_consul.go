@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/discovery/consul"
 )
@@ -15,7 +16,7 @@ func (a *app) fromConsulCommand() *cli.Command {
 		Description: "Prints one file for services.dir, and names on stderr whatever it could not carry over.\n" +
 			"A service that needs an unsupported feature is left out, and the exit code is then 1.\n" +
 			"FILE may be a directory such as /etc/consul.d, which stands for its *.hcl and *.json files.",
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			result, err := consul.Convert(c.Args().Slice())
 			for _, note := range result.Notes {
 				a.note("%s", clean(note))

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/control"
 )
@@ -18,8 +18,8 @@ const flagControl = "control"
 const controlTimeout = 10 * time.Second
 
 // callControl sends a command to the socket that --control names. hint says what to do if nothing listens there.
-func callControl(c *cli.Context, command, argument string, result any, hint string) error {
-	ctx, path := c.Context, c.String(flagControl)
+func callControl(ctx context.Context, c *cli.Command, command, argument string, result any, hint string) error {
+	path := c.String(flagControl)
 	var err error
 	if d := c.Duration(flagTimeout); d > 0 {
 		ctx, cancel := context.WithTimeoutCause(ctx, d, fmt.Errorf("no response on %s within %v", path, d))
@@ -29,7 +29,7 @@ func callControl(c *cli.Context, command, argument string, result any, hint stri
 		err = control.CallWatched(ctx, controlTimeout, path, command, argument, result)
 	}
 	switch _, refused := errors.AsType[control.Refused](err); {
-	case err == nil || c.Context.Err() != nil:
+	case err == nil || ctx.Err() != nil:
 		return err
 	case refused:
 		return usagef("%s failed, and nothing has changed:\n%w", command, err)

@@ -1,9 +1,10 @@
 package cli
 
 import (
+	"context"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/cmd/heartbeat/internal/cli/demo"
@@ -21,18 +22,18 @@ func (a *app) demoCmd() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "keep", Usage: "only start the agents and keep them running until Ctrl-C"},
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if err := agent.Supported(); err != nil {
 				return err
 			}
-			runners, err := a.runners(c.Context)
+			runners, err := a.runners(ctx)
 			if err != nil {
 				return err
 			}
 			keep := c.Bool("keep")
-			ctx, cancel := a.stdout.whileRead(c.Context)
+			read, cancel := a.stdout.whileRead(ctx)
 			defer cancel()
-			err = demo.Run(ctx, demo.Options{
+			err = demo.Run(read, demo.Options{
 				Executable: runners.Child[0], Out: a.stdout, Keep: keep,
 				Simulator: runners, Report: report.Options{Color: a.stdout.colour, ASCII: !utf8Locale(), Width: 76},
 				Table: func(w io.Writer, view *httpapi.Members) error {
@@ -40,8 +41,8 @@ func (a *app) demoCmd() *cli.Command {
 					return err
 				},
 			})
-			if keep || c.Context.Err() == nil { // ended by the user, or with its reader
-				return stopped(ctx, err)
+			if keep || ctx.Err() == nil { // ended by the user, or with its reader
+				return stopped(read, err)
 			}
 			return err
 		},

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 var docPath = filepath.Join("..", "..", "..", "..", "docs", "reference", "cli.md")
@@ -57,7 +57,7 @@ func reference() string {
 			continue
 		}
 		section("##", "heartbeat "+c.Name, a.commandHelp([]*cli.Command{c}))
-		for _, sub := range visible(c.Subcommands) {
+		for _, sub := range visible(c.Commands) {
 			section("###", "heartbeat "+c.Name+" "+sub.Name, a.commandHelp([]*cli.Command{c, sub}))
 		}
 	}
@@ -115,7 +115,7 @@ func TestEveryVerbIsDocumented(t *testing.T) {
 			continue
 		}
 		check("heartbeat "+c.Name, c)
-		for _, sub := range visible(c.Subcommands) {
+		for _, sub := range visible(c.Commands) {
 			check("heartbeat "+c.Name+" "+sub.Name, sub)
 		}
 	}
@@ -132,8 +132,8 @@ func TestHelpOfEveryCommand(t *testing.T) {
 	a := newApp(nil, new(bytes.Buffer), new(bytes.Buffer))
 	for _, c := range a.root.Commands {
 		path := c.Name
-		if len(c.Subcommands) > 0 {
-			path += " " + c.Subcommands[0].Name
+		if len(c.Commands) > 0 {
+			path += " " + c.Commands[0].Name
 		}
 		flag, verb := heartbeat(t, path+" --help"), heartbeat(t, "help "+path)
 		if flag.code != 0 || flag.stderr != "" || !strings.Contains(flag.stdout, "Usage: heartbeat "+path) {

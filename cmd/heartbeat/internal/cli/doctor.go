@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,7 +13,7 @@ import (
 	"strings"
 
 	"charm.land/lipgloss/v2"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/cmd/heartbeat/internal/config"
@@ -49,11 +50,11 @@ type diagnosis struct {
 	Findings []gossip.Finding `json:"findings"`
 }
 
-func (a *app) doctor(c *cli.Context) error {
+func (a *app) doctor(ctx context.Context, c *cli.Command) error {
 	if c.IsSet("bundle") && c.String("bundle") == "" {
 		return usagef("--bundle needs a file name")
 	}
-	settings, file, err := installedSettings(c)
+	settings, file, err := installedSettings(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func (a *app) doctor(c *cli.Context) error {
 	noAgent := errors.New("the API is disabled")
 	if api != nil {
 		defer api.Close()
-		info, noAgent = api.Info(c.Context)
+		info, noAgent = api.Info(ctx)
 	}
 	if noAgent == nil && settings.Origin("node.name") != "default" && info.Name != d.Node {
 		noAgent = fmt.Errorf("the agent at %s is %s, not %s", api.Address(), info.Name, d.Node)
@@ -77,7 +78,7 @@ func (a *app) doctor(c *cli.Context) error {
 		d.Node, d.Agent = info.Name, api.Address()
 	} else {
 		if api != nil && info == nil {
-			noAgent = explain(c.Context, api, noAgent)
+			noAgent = explain(ctx, api, noAgent)
 			if f, ok := errors.AsType[*failure](noAgent); !ok || f.code != exitUnreachable {
 				unasked = []gossip.Finding{{Check: "agent", Result: gossip.FindingUnchecked, Message: noAgent.Error()}}
 			} else if c.IsSet(flagAddress) { // normal before joining, but the address may be a mistake
@@ -88,7 +89,7 @@ func (a *app) doctor(c *cli.Context) error {
 		}
 		api = nil
 	}
-	if d.Findings, err = agent.Diagnose(c.Context, settings, api, info); err != nil {
+	if d.Findings, err = agent.Diagnose(ctx, settings, api, info); err != nil {
 		return err
 	}
 	d.Findings = append(unasked, d.Findings...)
@@ -100,7 +101,7 @@ func (a *app) doctor(c *cli.Context) error {
 		return err
 	}
 	if c.IsSet("bundle") {
-		if err := a.writeBundle(c, d, bundle.Sources{Settings: settings, API: api, NoAgent: noAgent}); err != nil {
+		if err := a.writeBundle(ctx, c, d, bundle.Sources{Settings: settings, API: api, NoAgent: noAgent}); err != nil {
 			return err
 		}
 	}
@@ -111,7 +112,7 @@ func (a *app) doctor(c *cli.Context) error {
 }
 
 // installedSettings falls back to the installed agent's file, unless the command line describes another agent.
-func installedSettings(c *cli.Context) (s *config.Settings, file string, err error) {
+func installedSettings(ctx context.Context, c *cli.Command) (s *config.Settings, file string, err error) {
 	if s, err = resolve(c); err != nil || c.String("config") != "" {
 		return s, c.String("config"), err
 	}
@@ -119,12 +120,12 @@ func installedSettings(c *cli.Context) (s *config.Settings, file string, err err
 	if _, err := os.Stat(systemConfigFile); given || errors.Is(err, fs.ErrNotExist) {
 		return s, "", nil
 	}
-	s, err = resolveWith(c, agentSources(c.Context, systemConfigFile))
+	s, err = resolveWith(c, agentSources(ctx, systemConfigFile))
 	return s, systemConfigFile, err
 }
 
 // localClient returns a client for the agent that has these settings, or nil if they disable the API.
-func localClient(c *cli.Context, s *config.Settings) (*httpapi.Client, error) {
+func localClient(c *cli.Command, s *config.Settings) (*httpapi.Client, error) {
 	if !c.IsSet(flagAddress) && (s.API.Socket != "" || s.Origin("api.address") != "default") {
 		address := s.API.Address
 		switch {
@@ -149,7 +150,7 @@ func localClient(c *cli.Context, s *config.Settings) (*httpapi.Client, error) {
 }
 
 // clientAt uses the agent's own token file if the command line names none and this user can read it.
-func clientAt(c *cli.Context, address, tokenFile string) (*httpapi.Client, error) {
+func clientAt(c *cli.Command, address, tokenFile string) (*httpapi.Client, error) {
 	cfg, err := clientConfig(c)
 	if err != nil {
 		return nil, err
@@ -165,7 +166,7 @@ func clientAt(c *cli.Context, address, tokenFile string) (*httpapi.Client, error
 	return api, nil
 }
 
-func (a *app) writeBundle(c *cli.Context, d diagnosis, src bundle.Sources) error {
+func (a *app) writeBundle(ctx context.Context, c *cli.Command, d diagnosis, src bundle.Sources) error {
 	// A configuration error can quote a value from a file that did not parse, and so was not searched for secrets.
 	d.Findings = slices.Clone(d.Findings)
 	for i, f := range d.Findings {
@@ -179,7 +180,7 @@ func (a *app) writeBundle(c *cli.Context, d diagnosis, src bundle.Sources) error
 		src.TasksDir = cmp.Or(src.TasksDir, tasks.DefaultDir)
 	}
 	path := c.String("bundle")
-	missing, err := bundle.Write(c.Context, path, src)
+	missing, err := bundle.Write(ctx, path, src)
 	if err != nil {
 		return fmt.Errorf("cannot write the bundle: %w", err)
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/runners/leadrun"
@@ -30,13 +30,13 @@ func (a *app) drainCmd() *cli.Command {
 			&cli.BoolFlag{Name: "wait", Usage: "wait for all live members, DNS caches and running jobs"},
 			&cli.StringFlag{Name: "message", Aliases: []string{"m"}, Usage: "the reason, a `TEXT` that all members see"},
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			d := httpapi.Drain{For: c.Duration("for"), Wait: c.Bool("wait"), Message: c.String("message")}
 			if c.IsSet("for") && d.For < time.Second {
 				return usagef("--for %v is too short: the minimum is 1s", d.For)
 			}
-			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
-				answer, err := api.Drain(c.Context, c.Args().First(), d)
+			return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+				answer, err := api.Drain(ctx, c.Args().First(), d)
 				if err != nil {
 					return err
 				}
@@ -48,10 +48,10 @@ func (a *app) drainCmd() *cli.Command {
 						hint: "those members may still send traffic; drain again to wait longer"}
 				}
 				if d.Wait && c.NArg() == 0 {
-					return a.awaitJobs(c.Context, api)
+					return a.awaitJobs(ctx, api)
 				}
 				return nil
-			})(c)
+			})(ctx, c)
 		},
 	}
 }
@@ -133,8 +133,8 @@ func (a *app) undrainCmd() *cli.Command {
 		ArgsUsage: "[SERVICE]",
 		Description: "On a drained node, this ends the drain of SERVICE itself and exits with 1, because the node\n" +
 			"drain still applies. A SERVICE without a drain of its own is exempted from the node drain.",
-		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-			names, err := api.Undrain(c.Context, c.Args().First())
+		Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+			names, err := api.Undrain(ctx, c.Args().First())
 			if err != nil {
 				return err
 			}

@@ -1,11 +1,12 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -45,22 +46,22 @@ func (a *app) eventsCmd() *cli.Command {
 			&cli.DurationFlag{Name: "limit", Value: time.Minute, Usage: "stop the program if one run takes longer than this `DURATION`"},
 			&cli.IntFlag{Name: "retries", Usage: "retry a failed run up to `N` times, after 1s, 2s, 4s ..."},
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			f, err := a.readFollowing(c)
 			if err != nil {
 				return err
 			}
-			return a.follow(func(c *cli.Context, api *httpapi.Client) error {
+			return a.follow(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 				if f.opts.Reconnect {
-					if err := a.awaitAgent(c.Context, api, agentWithin); err != nil {
-						return stopped(c.Context, err)
+					if err := a.awaitAgent(ctx, api, agentWithin); err != nil {
+						return stopped(ctx, err)
 					}
 				}
-				if a.stdout.tty && !c.Bool("run") && f.opts.Backlog == 0 && f.opts.Since == "" && !f.initial && !f.opts.NoFollow && api.Health(c.Context) == nil {
+				if a.stdout.tty && !c.Bool("run") && f.opts.Backlog == 0 && f.opts.Since == "" && !f.initial && !f.opts.NoFollow && api.Health(ctx) == nil {
 					a.note("waiting for new events; --since 1h shows past ones")
 				}
-				return stopped(c.Context, f.run(c.Context, api))
-			})(c)
+				return stopped(ctx, f.run(ctx, api))
+			})(ctx, c)
 		},
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 	"heartbeat/cmd/heartbeat/internal/runners/eventhook"
@@ -37,7 +37,7 @@ type following struct {
 	tellLimit time.Duration // the longest that the program can take for an event, with its retries
 }
 
-func (a *app) readFollowing(c *cli.Context) (*following, error) {
+func (a *app) readFollowing(c *cli.Command) (*following, error) {
 	filter, err := memberFilter(c)
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func readSince(text string) (since string, isTime bool, err error) {
 var eventIDPattern = usertext.Pattern(`^\w+-\d+(\.\d+)?$`)
 
 // teller prints events, or runs the program that the command line names.
-func (a *app) teller(c *cli.Context, failed *int) (func(context.Context, httpapi.Event) error, error) {
+func (a *app) teller(c *cli.Command, failed *int) (func(context.Context, httpapi.Event) error, error) {
 	if !c.Bool("run") {
 		switch {
 		case c.NArg() > 0:
@@ -143,7 +143,7 @@ func (a *app) teller(c *cli.Context, failed *int) (func(context.Context, httpapi
 }
 
 // program is the one that the command line names, run for what an agent tells.
-func (a *app) program(c *cli.Context) (*eventhook.Command, error) {
+func (a *app) program(c *cli.Command) (*eventhook.Command, error) {
 	command := &eventhook.Command{
 		Program: c.Args().First(), Args: c.Args().Tail(), Limit: c.Duration("limit"), Retries: c.Int("retries"),
 		// What the program asks of heartbeat, it asks the agent that has told the event.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -9,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/simulator/kernelfault"
 )
@@ -23,7 +24,7 @@ func (a *app) faultCmd() *cli.Command {
 			"and root (or CAP_NET_ADMIN); `heartbeat fault doctor` checks what this host\n" +
 			"supports. To inject faults into simulated nodes without privileges, use\n" +
 			"`heartbeat simulate run`. `heartbeat fault partition` needs only Docker.",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			a.faultPartitionCommand(),
 			a.faultApplyCommand(),
 			a.faultListCommand(),
@@ -48,7 +49,7 @@ func namespaceFlags() []cli.Flag {
 
 // inNamespace calls f with a file descriptor of the namespace that the flags
 // name; 0 stands for this process's own.
-func inNamespace(c *cli.Context, f func(fd int) error) error {
+func inNamespace(c *cli.Command, f func(fd int) error) error {
 	path := c.String("netns")
 	switch pid := c.Int("pid"); {
 	case c.IsSet("netns") && c.IsSet("pid"):
@@ -100,9 +101,9 @@ func (a *app) faultListCommand() *cli.Command {
 	}
 }
 
-func (a *app) listFaults(c *cli.Context) error {
+func (a *app) listFaults(ctx context.Context, c *cli.Command) error {
 	if c.Bool("containers") {
-		return a.listPartitions(c)
+		return a.listPartitions(ctx, c)
 	}
 	var owned []kernelfault.Owned
 	err := inNamespace(c, func(fd int) (err error) {
@@ -110,13 +111,13 @@ func (a *app) listFaults(c *cli.Context) error {
 		return cannotFault(err)
 	})
 	format := c.String("format")
-	partitioned, known := a.hasPartitions(c)
+	partitioned, known := a.hasPartitions(ctx, c)
 	hasFaults := slices.ContainsFunc(owned, func(o kernelfault.Owned) bool { return len(o.Faults) > 0 })
 	if partitioned && !hasFaults && format == formatTable {
 		if err != nil {
 			a.note("the host's own faults are not listed: %s", clean(err.Error()))
 		}
-		return a.listPartitions(c)
+		return a.listPartitions(ctx, c)
 	}
 	if partitioned {
 		a.note("containers are partitioned: see `heartbeat fault list --containers`")
@@ -164,14 +165,14 @@ func (a *app) faultClearCommand() *cli.Command {
 	}
 }
 
-func (a *app) clearFaults(c *cli.Context) error {
+func (a *app) clearFaults(ctx context.Context, c *cli.Command) error {
 	if c.Bool("containers") || c.Args().Present() {
-		return a.clearPartitions(c)
+		return a.clearPartitions(ctx, c)
 	}
-	partitioned, _ := a.hasPartitions(c)
+	partitioned, _ := a.hasPartitions(ctx, c)
 	var healing error
 	if partitioned {
-		healing = a.clearPartitions(c)
+		healing = a.clearPartitions(ctx, c)
 	}
 	return errors.Join(healing, inNamespace(c, func(fd int) error {
 		faults, tables, err := kernelfault.Clear(fd)
@@ -196,7 +197,7 @@ func (a *app) faultDoctorCommand() *cli.Command {
 			"tests leave nothing behind and affect no packets. The exit code is 0 if cut and loss\n" +
 			"work, and 2 otherwise.",
 		Flags: append(namespaceFlags(), formatFlag(formatTable, formatJSON, formatYAML)),
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			return inNamespace(c, func(fd int) error { return a.showCapabilities(c.String("format"), kernelfault.Capabilities(fd)) })
 		},
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"net"
 	"os"
@@ -8,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/rs/zerolog"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
 	"heartbeat/gossip/httpapi"
@@ -32,7 +33,7 @@ func (a *app) faultAgentCmd() *cli.Command {
 	}
 }
 
-func (a *app) faultAgent(c *cli.Context) error {
+func (a *app) faultAgent(ctx context.Context, c *cli.Command) error {
 	address, token := c.String("address"), ""
 	if path := c.String("token-file"); path != "" {
 		var err error
@@ -50,9 +51,9 @@ func (a *app) faultAgent(c *cli.Context) error {
 			hint: "pass --token-file FILE (create one with `heartbeat keygen --token FILE`), or listen on unix:/path, which only its owner can open"}
 	}
 	if os.Getpid() == 1 {
-		sidecar.ReapOrphans(c.Context)
+		sidecar.ReapOrphans(ctx)
 	}
-	ln, err := httpapi.Listen(c.Context, address)
+	ln, err := httpapi.Listen(ctx, address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return &failure{code: exitUsage, err: err, hint: "another fault agent may be running: stop it, or choose another --address"}
@@ -73,5 +74,5 @@ func (a *app) faultAgent(c *cli.Context) error {
 		return errors.Join(err, table.Close(), ln.Close())
 	}
 	log.Info().Str("address", ln.Addr().String()).Bool("token", token != "").Msg("fault agent listening")
-	return server.Serve(c.Context, ln)
+	return server.Serve(ctx, ln)
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/simulator/kernelfault"
@@ -27,12 +27,12 @@ func (a *app) faultApplyCommand() *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringSliceFlag{Name: "from", Usage: "affect packets from this `ADDRESS` (repeatable or comma-separated)"},
 		}, effectFlags(), namespaceFlags()),
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			faults, err := readFaults(c)
 			if err != nil {
 				return err
 			}
-			return inNamespace(c, func(fd int) error { return a.applyFaults(c, fd, faults) })
+			return inNamespace(c, func(fd int) error { return a.applyFaults(ctx, c, fd, faults) })
 		},
 	}
 }
@@ -55,7 +55,7 @@ func effectFlags() []cli.Flag {
 }
 
 // readEffectFlags returns a fault without an ID and peers. ttl is the default of --for, or 0 if that is required.
-func readEffectFlags(c *cli.Context, ttl time.Duration) (base kernelfault.Fault, err error) {
+func readEffectFlags(c *cli.Command, ttl time.Duration) (base kernelfault.Fault, err error) {
 	if c.IsSet("for") {
 		ttl = c.Duration("for")
 	} else if ttl == 0 {
@@ -74,7 +74,7 @@ func readEffectFlags(c *cli.Context, ttl time.Duration) (base kernelfault.Fault,
 
 // readFaults makes the faults that the flags ask for: one, or one for each
 // family of addresses.
-func readFaults(c *cli.Context) ([]kernelfault.Fault, error) {
+func readFaults(c *cli.Command) ([]kernelfault.Fault, error) {
 	base, err := readEffectFlags(c, 0)
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func readFaults(c *cli.Context) ([]kernelfault.Fault, error) {
 	return faults, nil
 }
 
-func readEffect(c *cli.Context) (kernelfault.Effect, error) {
+func readEffect(c *cli.Command) (kernelfault.Effect, error) {
 	e := kernelfault.Effect{
 		Cut: c.Bool("cut"), Reject: c.Bool("reject"), Reset: c.Bool("reset"),
 		Delay: c.Duration("delay"), Jitter: c.Duration("jitter"),
@@ -153,7 +153,7 @@ func readPeers(lists []string) (v4, v6 []netip.Addr, err error) {
 
 // applyFaults keeps the faults in effect until their time is over or the
 // process is told to end.
-func (a *app) applyFaults(c *cli.Context, namespace int, faults []kernelfault.Fault) (err error) {
+func (a *app) applyFaults(ctx context.Context, c *cli.Command, namespace int, faults []kernelfault.Fault) (err error) {
 	table, err := kernelfault.Open(kernelfault.Config{Namespace: namespace, Log: faultLog(a.faultOutput(), zerolog.WarnLevel)})
 	if err != nil {
 		return cannotFault(err)
@@ -172,7 +172,7 @@ func (a *app) applyFaults(c *cli.Context, namespace int, faults []kernelfault.Fa
 	if err := a.print("active until " + stamp(a.now().Add(faults[0].TTL)) + "; press Ctrl-C to remove it earlier\n"); err != nil {
 		return err
 	}
-	end, err := stayInEffect(c.Context, table, over.C)
+	end, err := stayInEffect(ctx, table, over.C)
 	a.noteDropped("the fault", table.Dropped())
 	if err = errors.Join(err, table.Close()); err != nil {
 		return err

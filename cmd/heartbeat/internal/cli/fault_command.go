@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"heartbeat/cmd/heartbeat/internal/base/childproc"
@@ -28,8 +28,9 @@ const (
 
 // partitionDuring runs a command while the partition is active, and heals it afterward. A command that succeeds
 // although the partition has not held, or has met no packet, does not count as a success.
-func (a *app) partitionDuring(c *cli.Context, host *containerfault.Host, p *containerfault.Partition, command []string) error {
-	ctx, timed := c.Context, c.IsSet("for")
+func (a *app) partitionDuring(ctx context.Context, c *cli.Command, host *containerfault.Host,
+	p *containerfault.Partition, command []string) error {
+	timed := c.IsSet("for")
 	running, exited := context.WithCancel(ctx)
 	result := make(chan error, 1)
 	go func() {

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/childproc"
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
@@ -34,8 +34,8 @@ const (
 // faultAgentFlags say where the fault agent is.
 func faultAgentFlags(address, token string) []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "address", Value: sidecar.DefaultAddress, EnvVars: []string{faultAddressEnv}, Usage: address},
-		&cli.StringFlag{Name: "token-file", EnvVars: []string{faultTokenFileEnv}, Usage: token},
+		&cli.StringFlag{Name: "address", Value: sidecar.DefaultAddress, Sources: cli.EnvVars(faultAddressEnv), Usage: address},
+		&cli.StringFlag{Name: "token-file", Sources: cli.EnvVars(faultTokenFileEnv), Usage: token},
 	}
 }
 
@@ -62,17 +62,17 @@ func (a *app) faultGateCommand() *cli.Command {
 	}
 }
 
-func (a *app) faultGate(c *cli.Context) error {
+func (a *app) faultGate(ctx context.Context, c *cli.Command) error {
 	daemonlog.SurviveBrokenPipes()
 	if !c.Bool("again") {
-		return a.passGate(c)
+		return a.passGate(ctx, c)
 	}
 	exe, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("cannot find the heartbeat executable to run the gate: %w", err)
 	}
 	args := append([]string{os.Args[0], "fault", "gate", "--address", c.String("address"), "--token-file", c.String("token-file"), "--"}, c.Args().Slice()...)
-	return a.passAgain(c.Context, exe, args)
+	return a.passAgain(ctx, exe, args)
 }
 
 // againPause keeps a command that is killed at once, again and again, from taking the whole machine.
@@ -126,7 +126,7 @@ func passOn(stop <-chan struct{}, reload <-chan os.Signal, child *os.Process, en
 	}
 }
 
-func (a *app) passGate(c *cli.Context) error {
+func (a *app) passGate(ctx context.Context, c *cli.Command) error {
 	command := c.Args().Slice()
 	path, err := exec.LookPath(command[0])
 	if err != nil {
@@ -144,7 +144,7 @@ func (a *app) passGate(c *cli.Context) error {
 	}
 	defer client.Close()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // for the command, which does not run yet; exec forgets it
-	settings, err := client.Pass(c.Context, func(reason error) {
+	settings, err := client.Pass(ctx, func(reason error) {
 		fmt.Fprintf(a.stderr, "heartbeat: waiting at the gate: %s\n", clean(reason.Error()))
 	})
 	if err != nil {

@@ -1,26 +1,27 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/membership"
 )
 
 // selectsMany reports whether force-leave was given anything but the name of one member.
-func selectsMany(c *cli.Context) bool {
+func selectsMany(c *cli.Command) bool {
 	return c.NArg() != 1 || strings.ContainsAny(c.Args().First(), "*?") ||
 		slices.ContainsFunc([]string{"state", "older-than", "dry-run"}, c.IsSet)
 }
 
 // departedStates returns the states that force-leave selects.
-func departedStates(c *cli.Context) ([]string, error) {
+func departedStates(c *cli.Command) ([]string, error) {
 	failed, left := membership.Failed.String(), membership.Left.String()
 	switch state := strings.ToLower(c.String("state")); {
 	case state == failed, state == "" && !c.Bool("prune") && !c.IsSet("state"):
@@ -35,7 +36,7 @@ func departedStates(c *cli.Context) ([]string, error) {
 	return []string{left}, nil
 }
 
-func checkSelection(c *cli.Context) error {
+func checkSelection(_ context.Context, c *cli.Command) error {
 	switch {
 	case c.NArg() == 0 && !c.IsSet("state") && !c.IsSet("older-than"):
 		return usagef("too few arguments: give force-leave a NAME, a pattern such as 'spot-*', --state or --older-than")
@@ -49,7 +50,7 @@ func checkSelection(c *cli.Context) error {
 }
 
 // selectDeparted returns the sorted names that the arguments and flags select. Ages are by the agent's clock.
-func selectDeparted(c *cli.Context, api *httpapi.Client) ([]string, error) {
+func selectDeparted(ctx context.Context, c *cli.Command, api *httpapi.Client) ([]string, error) {
 	states, err := departedStates(c)
 	if err != nil {
 		return nil, err
@@ -58,13 +59,13 @@ func selectDeparted(c *cli.Context, api *httpapi.Client) ([]string, error) {
 	if len(patterns) == 0 {
 		patterns = []string{"*"}
 	}
-	info, err := api.Info(c.Context)
+	info, err := api.Info(ctx)
 	if err != nil {
 		return nil, err
 	}
 	selected := make(map[string]bool)
 	for _, pattern := range patterns {
-		view, err := api.Members(c.Context, httpapi.Filter{Name: pattern})
+		view, err := api.Members(ctx, httpapi.Filter{Name: pattern})
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +76,7 @@ func selectDeparted(c *cli.Context, api *httpapi.Client) ([]string, error) {
 		if i := slices.IndexFunc(members, func(m httpapi.Member) bool { return m.Name == pattern }); i >= 0 {
 			members = members[i : i+1] // a name may contain * or ?
 		} else if !strings.ContainsAny(pattern, "*?") {
-			return nil, noSuchMember(c.Context, api, pattern, fmt.Errorf("%w: %q", httpapi.ErrNoSuchMember, pattern))
+			return nil, noSuchMember(ctx, api, pattern, fmt.Errorf("%w: %q", httpapi.ErrNoSuchMember, pattern))
 		}
 		for _, m := range members {
 			if slices.Contains(states, m.State) && !m.Probation && view.At.Sub(m.Since) >= c.Duration("older-than") {
@@ -107,14 +108,14 @@ func withMissing(view *httpapi.Members, wait *httpapi.Readmission, pattern strin
 	return members, nil
 }
 
-func (a *app) forceLeaveMany(c *cli.Context, api *httpapi.Client) error {
-	names, err := selectDeparted(c, api)
+func (a *app) forceLeaveMany(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+	names, err := selectDeparted(ctx, c, api)
 	if err != nil {
 		return err
 	}
 	if len(names) > 0 {
 		unnamed := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(c.Args().Slice(), name) })
-		if err := a.checkMajority(c.Context, api, unnamed && !c.Bool("dry-run")); err != nil {
+		if err := a.checkMajority(ctx, api, unnamed && !c.Bool("dry-run")); err != nil {
 			return err
 		}
 	}
@@ -128,7 +129,7 @@ func (a *app) forceLeaveMany(c *cli.Context, api *httpapi.Client) error {
 	}
 	done := 0
 	for _, name := range names {
-		err := api.ForceLeave(c.Context, name, c.Bool("prune"))
+		err := api.ForceLeave(ctx, name, c.Bool("prune"))
 		switch p, refused := errors.AsType[*httpapi.APIError](err); {
 		case err == nil:
 			done++

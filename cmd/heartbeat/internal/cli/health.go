@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -19,17 +20,17 @@ func (a *app) healthCmd() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "ready", Usage: "also require that the node has joined its cluster"},
 		},
-		Action: func(c *cli.Context) error {
-			err := a.ask(func(c *cli.Context, api *httpapi.Client) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
+			err := a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 				if !c.Bool("ready") {
-					return api.Health(c.Context)
+					return api.Health(ctx)
 				}
-				readiness, err := api.Ready(c.Context)
+				readiness, err := api.Ready(ctx)
 				if err == nil && !readiness.Ready {
 					err = fmt.Errorf("not ready: %s", clean(readiness.Reason))
 				}
 				return err
-			})(c)
+			})(ctx, c)
 			if f, ok := errors.AsType[*failure](err); ok && f.code != exitUsage {
 				f.code = exitFailed
 			}

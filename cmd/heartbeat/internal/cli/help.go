@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // topics are the help texts that belong to no verb.
@@ -19,7 +21,7 @@ func (a *app) helpCmd() *cli.Command {
 		Name:      "help",
 		Usage:     "show help for a command or a topic (words, exit-codes)",
 		ArgsUsage: "[COMMAND|TOPIC] [SUBCOMMAND]",
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			inv := &invocation{}
 			for i, word := range c.Args().Slice() {
 				for _, t := range topics {
@@ -27,7 +29,7 @@ func (a *app) helpCmd() *cli.Command {
 						return a.print(a.stdout.wrap(t.text))
 					}
 				}
-				if cmd := inv.command(); cmd != nil && len(cmd.Subcommands) == 0 {
+				if cmd := inv.command(); cmd != nil && len(cmd.Commands) == 0 {
 					return usagef("%s has no subcommands, but got %q", inv.name(), word)
 				}
 				if err := a.parseWord(inv, word); err != nil {
@@ -119,7 +121,7 @@ func (a *app) commandHelp(path []*cli.Command) string {
 		b.WriteString("\n" + reflow(c.Description))
 	}
 	var rows [][2]string
-	for _, sub := range c.Subcommands {
+	for _, sub := range c.Commands {
 		if sub.Hidden {
 			continue
 		}
@@ -157,8 +159,8 @@ func reflow(text string) string {
 func usageLine(inv *invocation) string {
 	c := inv.command()
 	line := inv.name()
-	if len(c.Subcommands) > 0 {
-		line += " " + strings.Join(visibleNames(c.Subcommands), "|")
+	if len(c.Commands) > 0 {
+		line += " " + strings.Join(visibleNames(c.Commands), "|")
 	}
 	if len(c.Flags) > 0 || inv.path[0].Category == categoryAsk {
 		line += " [flags]"
@@ -184,13 +186,13 @@ func writeSection(b *strings.Builder, title string, rows [][2]string) {
 func flagRows(flags []cli.Flag) [][2]string {
 	var rows [][2]string
 	for _, f := range flags {
-		names, usage := flagText(f.(cli.DocGenerationFlag)) // every flag type of the library is one
+		names, usage := flagText(f.(describedFlag)) // every flag type of the library is one
 		rows = append(rows, [2]string{names, usage})
 	}
 	return rows
 }
 
-func flagText(f cli.DocGenerationFlag) (names, usage string) {
+func flagText(f describedFlag) (names, usage string) {
 	placeholder, usage := unquote(f.GetUsage())
 	for i, n := range f.Names() {
 		if i > 0 {
@@ -215,11 +217,11 @@ func flagText(f cli.DocGenerationFlag) (names, usage string) {
 }
 
 // defaultText leaves out defaults that say nothing.
-func defaultText(f cli.DocGenerationFlag) string {
+func defaultText(f describedFlag) string {
 	if !f.TakesValue() {
 		return ""
 	}
-	d := strings.Trim(f.GetDefaultText(), `"`)
+	d := strings.Trim(cmp.Or(f.GetDefaultText(), f.GetValue()), `"`)
 	if slices.Contains([]string{"", "0", "0s"}, d) {
 		return ""
 	}

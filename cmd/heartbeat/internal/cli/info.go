@@ -2,11 +2,12 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -17,11 +18,11 @@ func (a *app) infoCmd() *cli.Command {
 		Usage:     "show the details of a member, or of the local agent",
 		ArgsUsage: "[NAME]",
 		Flags:     []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
-		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+		Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 			if name := c.Args().First(); name != "" {
-				return a.memberInfo(c, api, name)
+				return a.memberInfo(ctx, c, api, name)
 			}
-			info, err := api.Info(c.Context)
+			info, err := api.Info(ctx)
 			if err != nil {
 				return err
 			}
@@ -31,17 +32,17 @@ func (a *app) infoCmd() *cli.Command {
 			if err := a.print(infoTable(a.stdout, info)); err != nil {
 				return err
 			}
-			a.noteCondition(c.Context, api, info.Name, info.Condition)
+			a.noteCondition(ctx, api, info.Name, info.Condition)
 			a.noteAddress(info.Name, info.AddressProblem)
 			return nil
 		}),
 	}
 }
 
-func (a *app) memberInfo(c *cli.Context, api *httpapi.Client, name string) error {
-	answer, err := api.Member(c.Context, name)
+func (a *app) memberInfo(ctx context.Context, c *cli.Command, api *httpapi.Client, name string) error {
+	answer, err := api.Member(ctx, name)
 	if err != nil {
-		return noSuchMember(c.Context, api, name, err)
+		return noSuchMember(ctx, api, name, err)
 	}
 	if format := c.String("format"); format != formatTable {
 		return a.document(format, answer)
@@ -78,7 +79,7 @@ func (a *app) memberInfo(c *cli.Context, api *httpapi.Client, name string) error
 	if err := a.print(pairs(a.stdout, rows)); err != nil {
 		return err
 	}
-	a.noteCondition(c.Context, api, answer.Node, answer.Condition)
+	a.noteCondition(ctx, api, answer.Node, answer.Condition)
 	return nil
 }
 

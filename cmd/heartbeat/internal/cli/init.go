@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"heartbeat/cmd/heartbeat/internal/agent"
@@ -46,7 +47,7 @@ func (a *app) initCmd() *cli.Command {
 	}
 }
 
-func (a *app) initHost(c *cli.Context) error {
+func (a *app) initHost(_ context.Context, c *cli.Command) error {
 	host := setup.Host{
 		ConfigFile: filepath.Join(systemConfigDir, "agent.yaml"), DataDir: systemDataDir,
 		Name: c.String("name"), Bind: c.String("bind"),
@@ -93,7 +94,7 @@ func (a *app) initHost(c *cli.Context) error {
 	return a.print(nextSteps(host, address, agent.Running(host.DataDir)))
 }
 
-func (a *app) initKeyring(c *cli.Context) ([]byte, error) {
+func (a *app) initKeyring(c *cli.Command) ([]byte, error) {
 	if !c.IsSet("join") && agent.WasMember(systemDataDir) {
 		// Other hosts may have joined with the generated key. An unused one may be in every copy of a machine image.
 		f, err := safepath.Open(filepath.Join(systemDataDir, config.OwnKeyringName))

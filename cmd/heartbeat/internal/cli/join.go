@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
@@ -18,14 +19,14 @@ func (a *app) joinCmd() *cli.Command {
 		Description: "A SEED is the gossip address of any member: host, host:port, [v6]:port, or srv:NAME for\n" +
 			"DNS SRV records. One responding seed is enough. Without a port, the agent tries its own\n" +
 			"gossip port, then 7946.",
-		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+		Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 			seeds := seedList(c.Args().Slice())
 			for _, seed := range seeds {
 				if note := config.SeedNote(seed); note != "" {
 					a.note("%s", note)
 				}
 			}
-			answer, err := api.Join(c.Context, seeds)
+			answer, err := api.Join(ctx, seeds)
 			if err != nil {
 				return err
 			}

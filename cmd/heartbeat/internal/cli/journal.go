@@ -1,9 +1,10 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -15,18 +16,18 @@ func (a *app) journalCmd() *cli.Command {
 		ArgsUsage:   "[NAME]",
 		Description: "Lists the oldest entry first. The journal is bounded, so old entries are dropped.",
 		Flags:       []cli.Flag{formatFlag(formatTable, formatJSON, formatJSONL, formatYAML)},
-		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+		Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 			name := c.Args().First()
-			journal, err := api.Journal(c.Context, name)
+			journal, err := api.Journal(ctx, name)
 			if err != nil {
-				return noSuchMember(c.Context, api, name, err)
+				return noSuchMember(ctx, api, name, err)
 			}
 			format := c.String("format")
 			err = printList(a, format, journal, journal.Entries, nil, func() *table { return journalTable(a.stdout, journal) })
 			if err != nil || format != formatTable {
 				return err
 			}
-			a.noteCondition(c.Context, api, journal.Node, journal.Condition)
+			a.noteCondition(ctx, api, journal.Node, journal.Condition)
 			return nil
 		}),
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -9,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/gossip"
@@ -35,7 +36,7 @@ func (a *app) keygenCmd() *cli.Command {
 	}
 }
 
-func (a *app) keygen(c *cli.Context) error {
+func (a *app) keygen(_ context.Context, c *cli.Command) error {
 	out, keyring, token := c.String("out"), c.String("keyring"), c.String("token")
 	if out != "" && keyring != "" {
 		return usagef("--out and --keyring cannot be combined")

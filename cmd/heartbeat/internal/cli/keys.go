@@ -2,12 +2,13 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"heartbeat/gossip"
@@ -21,7 +22,7 @@ func (a *app) keysCmd() *cli.Command {
 		Description: "A key is named by its ID, a fingerprint; the key itself is never shown. Each node has\n" +
 			"its own keyring. `rotate` changes all of them. `install`, `use` and `remove` change\n" +
 			"one node, for a rotation in which the new key does not travel over gossip.",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name: "list", Usage: "list the installed keys",
 				Flags: []cli.Flag{
@@ -56,8 +57,8 @@ func (a *app) keysCmd() *cli.Command {
 	}
 }
 
-func (a *app) rotateKey(c *cli.Context, api *httpapi.Client) error {
-	r, err := api.RotateKey(c.Context, httpapi.RotateRequest{Force: c.Bool("force")})
+func (a *app) rotateKey(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+	r, err := api.RotateKey(ctx, httpapi.RotateRequest{Force: c.Bool("force")})
 	if err != nil {
 		return err
 	}
@@ -76,11 +77,11 @@ func (a *app) rotateKey(c *cli.Context, api *httpapi.Client) error {
 	return a.print(text)
 }
 
-func (a *app) useKey(c *cli.Context, api *httpapi.Client) error {
+func (a *app) useKey(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 	id := c.Args().First()
 	// Afterwards, the members that lack the key could not read the request.
-	lacking, unknown := membersWhose(c, api, func(keys []string) bool { return !slices.Contains(keys, id) })
-	if err := api.UseKey(c.Context, id); err != nil {
+	lacking, unknown := membersWhose(ctx, c, api, func(keys []string) bool { return !slices.Contains(keys, id) })
+	if err := api.UseKey(ctx, id); err != nil {
 		return err
 	}
 	if lacking != "" {
@@ -92,10 +93,10 @@ func (a *app) useKey(c *cli.Context, api *httpapi.Client) error {
 	return a.print("key " + id + " is now the primary key\n")
 }
 
-func (a *app) removeKey(c *cli.Context, api *httpapi.Client) error {
+func (a *app) removeKey(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 	id := c.Args().First()
-	using, _ := membersWhose(c, api, func(keys []string) bool { return keys[0] == id })
-	if err := api.RemoveKey(c.Context, id); err != nil {
+	using, _ := membersWhose(ctx, c, api, func(keys []string) bool { return keys[0] == id })
+	if err := api.RemoveKey(ctx, id); err != nil {
 		return err
 	}
 	if using != "" {
@@ -105,8 +106,8 @@ func (a *app) removeKey(c *cli.Context, api *httpapi.Client) error {
 }
 
 // membersWhose names the members whose keys match, and those whose keys are not known.
-func membersWhose(c *cli.Context, api *httpapi.Client, match func(keys []string) bool) (matching, unknown string) {
-	cluster, err := api.ClusterKeys(c.Context)
+func membersWhose(ctx context.Context, c *cli.Command, api *httpapi.Client, match func(keys []string) bool) (matching, unknown string) {
+	cluster, err := api.ClusterKeys(ctx)
 	if err != nil {
 		return "", "the other members"
 	}
@@ -121,8 +122,8 @@ func membersWhose(c *cli.Context, api *httpapi.Client, match func(keys []string)
 	return strings.Join(matches, ", "), strings.Join(silent, ", ")
 }
 
-func (a *app) listClusterKeys(c *cli.Context, api *httpapi.Client) error {
-	cluster, err := api.ClusterKeys(c.Context)
+func (a *app) listClusterKeys(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+	cluster, err := api.ClusterKeys(ctx)
 	if err != nil {
 		return err
 	}
@@ -137,11 +138,11 @@ func (a *app) listClusterKeys(c *cli.Context, api *httpapi.Client) error {
 	return a.show(c.String("format"), cluster, t.sortByName().String())
 }
 
-func (a *app) listKeys(c *cli.Context, api *httpapi.Client) error {
+func (a *app) listKeys(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 	if c.Bool("cluster") {
-		return a.listClusterKeys(c, api)
+		return a.listClusterKeys(ctx, c, api)
 	}
-	keys, err := api.Keys(c.Context)
+	keys, err := api.Keys(ctx)
 	if err != nil {
 		return err
 	}
@@ -152,7 +153,7 @@ func (a *app) listKeys(c *cli.Context, api *httpapi.Client) error {
 	return a.show(c.String("format"), httpapi.Keys{Keys: keys}, t.String())
 }
 
-func (a *app) installKey(c *cli.Context) error {
+func (a *app) installKey(ctx context.Context, c *cli.Command) error {
 	key, err := a.readKey(c.Args().First())
 	if err != nil {
 		return usagef("cannot read the key: %w", err)
@@ -160,13 +161,13 @@ func (a *app) installKey(c *cli.Context) error {
 	if _, err := gossip.ParseKey(key); err != nil {
 		return usagef("%w: make one with `heartbeat keygen`", err)
 	}
-	return a.ask(func(c *cli.Context, api *httpapi.Client) error {
-		id, err := api.InstallKey(c.Context, key)
+	return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+		id, err := api.InstallKey(ctx, key)
 		if err != nil {
 			return err
 		}
 		return a.print("key " + clean(id) + " is installed; activate it with `heartbeat keys use` once all nodes have it\n")
-	})(c)
+	})(ctx, c)
 }
 
 func (a *app) readKey(path string) (string, error) {

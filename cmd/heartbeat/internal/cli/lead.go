@@ -1,12 +1,13 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -31,7 +32,7 @@ Limits:
   - A voter restored from an old snapshot forgets the leases that it granted.
   - Leader election does not replicate data. Use an eligible set to keep stale
     replicas from leading.`,
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			a.leadRunCmd(),
 			{
 				Name: "voters", Usage: "bootstrap or reconfigure the Raft voters: 1, 3 or 5 members", ArgsUsage: "NODE...",
@@ -73,8 +74,8 @@ Limits:
 				Name: "forget", Usage: "delete the job record and the eligible set of a lead that has no leader", ArgsUsage: "NAME",
 				Description: "The lead is no longer listed or reported as a problem. A finished run can then be\n" +
 					"repeated, and any candidate without --eligible can lead.",
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-					if err := api.ForgetLead(c.Context, c.Args().First()); err != nil {
+				Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+					if err := api.ForgetLead(ctx, c.Args().First()); err != nil {
 						return err
 					}
 					return a.print("deleted the record of " + clean(c.Args().First()) + "\n")
@@ -89,8 +90,8 @@ Limits:
 				Name: "held", Usage: "exit 0 if the agent's node is the leader, and 1 otherwise", ArgsUsage: "NAME",
 				Description: "Prints nothing, for cron and for keepalived's vrrp_script:\n  heartbeat lead held db && backup.sh\n" +
 					"With lead run --fence, it exits 1 until the fence has succeeded.",
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-					held, err := api.HoldsLead(c.Context, c.Args().First())
+				Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+					held, err := api.HoldsLead(ctx, c.Args().First())
 					if err == nil && !held {
 						return status(exitFailed)
 					}
@@ -102,7 +103,7 @@ Limits:
 	}
 }
 
-func (a *app) leadVoters(c *cli.Context) error {
+func (a *app) leadVoters(ctx context.Context, c *cli.Command) error {
 	req := httpapi.VotersRequest{Names: c.Args().Slice(), New: c.Bool("new"), Gone: c.StringSlice("gone")}
 	if n := len(req.Names); n != 1 && n != 3 && n != 5 {
 		return usagef("%s cannot vote: name 1, 3 or 5, because an even number tolerates no more failures than one voter fewer", plural(n, "member"))
@@ -124,8 +125,8 @@ func (a *app) leadVoters(c *cli.Context) error {
 		}
 		req.Lease = lease.String()
 	}
-	return a.ask(func(c *cli.Context, api *httpapi.Client) error {
-		all, err := api.NameVoters(c.Context, req)
+	return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+		all, err := api.NameVoters(ctx, req)
 		if err != nil {
 			return err
 		}
@@ -141,10 +142,10 @@ func (a *app) leadVoters(c *cli.Context) error {
 				previous.Round(time.Second))
 		}
 		return a.print(a.stdout.wrap(text))
-	})(c)
+	})(ctx, c)
 }
 
-func (a *app) leadEligible(c *cli.Context, api *httpapi.Client) error {
+func (a *app) leadEligible(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 	name, nodes := c.Args().First(), c.Args().Tail()
 	switch {
 	case c.Bool("show-position") && (len(nodes) > 0 || c.IsSet("position")):
@@ -154,15 +155,15 @@ func (a *app) leadEligible(c *cli.Context, api *httpapi.Client) error {
 	case len(nodes) == 0 && c.IsSet("token") && !c.Bool("show-position"):
 		return usagef("name the eligible nodes: the set cannot be empty")
 	case len(nodes) == 0:
-		return a.showEligible(c, api, name)
+		return a.showEligible(ctx, c, api, name)
 	case c.IsSet("token"):
 		req := httpapi.EligibleRequest{Term: c.Uint64("token"), Nodes: nodes, Position: c.String("position")}
-		return api.SetEligible(c.Context, name, req)
+		return api.SetEligible(ctx, name, req)
 	}
-	if err := api.OverrideEligible(c.Context, name, httpapi.OverrideRequest{Nodes: nodes}); err != nil {
+	if err := api.OverrideEligible(ctx, name, httpapi.OverrideRequest{Nodes: nodes}); err != nil {
 		return err
 	}
-	if view, err := api.Members(c.Context, httpapi.Filter{}); err == nil {
+	if view, err := api.Members(ctx, httpapi.Filter{}); err == nil {
 		for _, node := range nodes {
 			if !slices.ContainsFunc(view.Members, func(m httpapi.Member) bool { return m.Name == node }) {
 				a.note("%s is not a known member; heartbeat members lists them", clean(node))
@@ -172,8 +173,8 @@ func (a *app) leadEligible(c *cli.Context, api *httpapi.Client) error {
 	return a.print(fmt.Sprintf("only %s may lead %s\n", clean(listed(nodes)), clean(name)))
 }
 
-func (a *app) showEligible(c *cli.Context, api *httpapi.Client, name string) error {
-	all, err := api.Leads(c.Context)
+func (a *app) showEligible(ctx context.Context, c *cli.Command, api *httpapi.Client, name string) error {
+	all, err := api.Leads(ctx)
 	if err != nil {
 		return err
 	}
@@ -193,9 +194,9 @@ func (a *app) showEligible(c *cli.Context, api *httpapi.Client, name string) err
 	return a.printNames(all.Leads[i].Eligible)
 }
 
-func (a *app) moveLead(c *cli.Context, api *httpapi.Client) error {
+func (a *app) moveLead(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 	name := c.Args().First()
-	lead, err := api.MoveLead(c.Context, name, c.String("to"))
+	lead, err := api.MoveLead(ctx, name, c.String("to"))
 	if err != nil {
 		return err
 	}

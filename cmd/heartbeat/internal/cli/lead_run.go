@@ -3,7 +3,7 @@ package cli
 import (
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 func (a *app) leadRunCmd() *cli.Command {

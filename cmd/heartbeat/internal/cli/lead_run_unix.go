@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
 
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
@@ -26,7 +26,7 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-func (a *app) leadRun(c *cli.Context) error {
+func (a *app) leadRun(ctx context.Context, c *cli.Command) error {
 	o, err := leadOptions(c)
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func (a *app) leadRun(c *cli.Context) error {
 	}
 	slices.Sort(o.Interfaces)
 	o.Interfaces = slices.Compact(o.Interfaces)
-	return a.call(func(c *cli.Context, api *httpapi.Client) error {
+	return a.call(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 		// A host that cannot do the work would otherwise take the lead and keep it while its command fails.
 		for _, name := range o.Interfaces {
 			if _, err := virtualip.Carrier(name); err != nil {
@@ -61,10 +61,10 @@ func (a *app) leadRun(c *cli.Context) error {
 				return err
 			}
 		}
-		if err := a.awaitAgent(c.Context, api, c.Duration(flagAgentWithin)); err != nil {
+		if err := a.awaitAgent(ctx, api, c.Duration(flagAgentWithin)); err != nil {
 			return err
 		}
-		info, err := api.Info(c.Context)
+		info, err := api.Info(ctx)
 		if err != nil {
 			return err
 		}
@@ -74,12 +74,12 @@ func (a *app) leadRun(c *cli.Context) error {
 				return fmt.Errorf("the agent is too old for --%s: upgrade and restart it", name)
 			}
 		}
-		all, err := api.Leads(c.Context)
+		all, err := api.Leads(ctx)
 		if err != nil {
 			return err
 		}
 		if len(all.Voters) == 0 {
-			a.note("%s", a.noVoters(c, api))
+			a.note("%s", a.noVoters(ctx, c, api))
 		}
 		log := daemonlog.New(a.stderr)
 		defer log.Close()
@@ -89,17 +89,17 @@ func (a *app) leadRun(c *cli.Context) error {
 		if o.Stdin != nil && term.IsTerminal(int(o.Stdin.Fd())) {
 			o.Stdin = nil // the command is a group of its own, which the terminal would stop when it reads
 		}
-		ctx := c.Context
+		running := ctx
 		due, err := time.Parse(time.RFC3339, o.Run)
 		if o.Early = err == nil && time.Until(due) > time.Second; err == nil && a.task.byRunner {
-			ctx, o.Starting = tasks.WhileDue(ctx, due)
+			running, o.Starting = tasks.WhileDue(ctx, due)
 			defer o.Starting()
 		}
 		o.CountsFailures, o.Report = info.Features.Has(httpapi.FeatureTasks), a.reportCandidate
 		switch job := o.Keep > 0 || o.Run != ""; {
 		case job && a.task.byRunner:
 			o.MinRun = tasks.MinRun
-			a.yieldIfDrained(ctx, api)
+			a.yieldIfDrained(running, api)
 		case !job && o.CountsFailures:
 			declared := httpapi.ReportedTask{Name: o.Name, Kind: tasks.KindLeader}
 			if addresses != nil {
@@ -108,20 +108,20 @@ func (a *app) leadRun(c *cli.Context) error {
 			defer a.task.declare(api, "lead run "+o.Name, declared)()
 		}
 		o.Task = a.task.loops
-		outcome := leadrun.Run(ctx, o)
+		outcome := leadrun.Run(running, o)
 		switch {
 		case errors.Is(outcome.Err, tasks.ErrNotDue):
 			a.note("%v", outcome.Err)
 			return nil // no failure of the job: the runner starts the run again at its time
 		case errors.Is(outcome.Err, context.Canceled):
-			return c.Context.Err()
+			return ctx.Err()
 		case outcome.Err != nil:
 			return outcome.Err
 		case outcome.Code != exitOK:
 			return status(outcome.Code)
 		}
 		return nil
-	})(c)
+	})(ctx, c)
 }
 
 // drainedDelay is the head start that other hosts get for a run of a declared job.
@@ -146,7 +146,7 @@ func (a *app) reportCandidate(s leadrun.State) {
 	a.task.send(r)
 }
 
-func leadOptions(c *cli.Context) (leadrun.Options, error) {
+func leadOptions(c *cli.Command) (leadrun.Options, error) {
 	command := c.Args().Tail()
 	o := leadrun.Options{
 		Command: command,
@@ -244,6 +244,6 @@ func inherited(stream any) *os.File {
 func (a *app) leadKeepCmd() *cli.Command {
 	return &cli.Command{
 		Name: supervisor.Verb, Hidden: true, ArgsUsage: "COMMAND...", Usage: "run a command for `heartbeat lead run`",
-		Action: func(c *cli.Context) error { return supervisor.Main(c.Args().Slice()) },
+		Action: func(_ context.Context, c *cli.Command) error { return supervisor.Main(c.Args().Slice()) },
 	}
 }

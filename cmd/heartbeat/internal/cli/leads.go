@@ -2,12 +2,13 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -17,8 +18,8 @@ func (a *app) leadsCmd() *cli.Command {
 		Name: "leads", Category: categoryAsk,
 		Usage: "show the leaders, candidates and last job results, and whether the voters respond",
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatJSONL, formatYAML, formatNames)},
-		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-			all, err := api.Leads(c.Context)
+		Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+			all, err := api.Leads(ctx)
 			if err != nil {
 				return err
 			}
@@ -30,7 +31,7 @@ func (a *app) leadsCmd() *cli.Command {
 				return err
 			}
 			if len(all.Voters) == 0 {
-				a.note("%s", a.noVoters(c, api))
+				a.note("%s", a.noVoters(ctx, c, api))
 			} else if len(names) == 0 {
 				a.note("there are no leads yet: `heartbeat lead run NAME -- COMMAND` creates one")
 			}
@@ -149,15 +150,15 @@ func (a *app) lastRun(r *httpapi.LeadRun) string {
 }
 
 // noVoters says what makes voters: a line that can be copied, with the members that are up. A node that is still looking for its cluster shall make none.
-func (a *app) noVoters(c *cli.Context, api *httpapi.Client) string {
-	if s, err := api.Status(c.Context); err == nil {
+func (a *app) noVoters(ctx context.Context, c *cli.Command, api *httpapi.Client) string {
+	if s, err := api.Status(ctx); err == nil {
 		if i := slices.IndexFunc(s.Problems, func(p httpapi.StatusProblem) bool { return p.Code == "voters_pending" }); i >= 0 {
 			return "there are no voters yet: " + clean(s.Problems[i].Message)
 		}
 	}
 	names := []string{"NAME"}
-	if view, err := api.Members(c.Context, httpapi.Filter{States: []string{"alive"}}); err == nil && len(view.Members) > 0 {
-		if ready, err := api.Ready(c.Context); err == nil && !ready.Ready && len(view.Members) == 1 {
+	if view, err := api.Members(ctx, httpapi.Filter{States: []string{"alive"}}); err == nil && len(view.Members) > 0 {
+		if ready, err := api.Ready(ctx); err == nil && !ready.Ready && len(view.Members) == 1 {
 			return fmt.Sprintf("%s has not joined a cluster yet and knows no voters: %s", clean(view.Node), clean(ready.Reason))
 		}
 		names = names[:0]

@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -21,12 +22,12 @@ func (a *app) linksCmd() *cli.Command {
 			&cli.BoolFlag{Name: "probe", Usage: "measure now instead of showing earlier evidence"},
 			formatFlag(formatTable, formatJSON, formatYAML),
 		},
-		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+		Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 			ask := api.Links
 			if c.Bool("probe") {
 				ask = api.ProbeLinks
 			}
-			links, err := ask(c.Context)
+			links, err := ask(ctx)
 			if err != nil {
 				return err
 			}

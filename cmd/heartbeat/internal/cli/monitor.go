@@ -1,9 +1,10 @@
 package cli
 
 import (
+	"context"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/gossip/httpapi"
@@ -18,12 +19,12 @@ func (a *app) monitorCmd() *cli.Command {
 		Description: "The level applies only to this stream. Press Ctrl-C to stop.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "level", Value: "info", Usage: "only lines of this `LEVEL` and above: " + listedOr(logLevels),
-				Action: func(_ *cli.Context, v string) error { return oneOf("level", v, logLevels) }},
+				Action: func(_ context.Context, _ *cli.Command, v string) error { return oneOf("level", v, logLevels) }},
 			formatFlag(formatText, formatJSONL),
 		},
-		Action: a.follow(func(c *cli.Context, api *httpapi.Client) error {
+		Action: a.follow(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 			show := a.logPrinter(c.String("format"))
-			return stopped(c.Context, api.Logs(c.Context, c.String("level"), show))
+			return stopped(ctx, api.Logs(ctx, c.String("level"), show))
 		}),
 	}
 }

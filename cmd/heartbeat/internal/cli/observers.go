@@ -1,11 +1,12 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -20,11 +21,11 @@ func (a *app) observersCmd() *cli.Command {
 			"different views can list different witnesses. With detector: memberlist there are none.\n" +
 			"`heartbeat help words` defines the terms.",
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
-		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+		Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 			name := c.Args().First()
-			why, err := api.Story(c.Context, name)
+			why, err := api.Story(ctx, name)
 			if err != nil {
-				return noSuchMember(c.Context, api, name, err)
+				return noSuchMember(ctx, api, name, err)
 			}
 			answer := observersOf(why)
 			if format := c.String("format"); format != formatTable {
@@ -37,7 +38,7 @@ func (a *app) observersCmd() *cli.Command {
 			if err := a.print(text); err != nil {
 				return err
 			}
-			a.noteCondition(c.Context, api, why.Node, why.Condition)
+			a.noteCondition(ctx, api, why.Node, why.Condition)
 			return nil
 		}),
 	}

@@ -5,19 +5,27 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/usertext"
 )
 
-// invocation is a command line taken apart. The flag library stops at the first
-// argument that is not a flag and knows global flags in front of the verb only;
-// parse lifts both limits, so that `force-leave n3 --prune --address A` works.
+// describedFlag is a flag that help and the parser can inspect.
+type describedFlag interface {
+	cli.Flag
+	cli.DocGenerationFlag
+}
+
+// invocation is a command line taken apart. The flag library's own parser is not enough: it has no aliases that depend
+// on the command, accepts every global flag everywhere, and takes a flag for the value that was forgotten before it.
 type invocation struct {
 	path      []*cli.Command // the verb, and its subcommand if it has some
 	globals   []string
@@ -25,6 +33,7 @@ type invocation struct {
 	args      []string
 	help      bool // -h or --help was among the flags
 	spellings []spelling
+	badValue  error // the first value of the wrong type; it does not prevent help or completion
 }
 
 // normalised is the command line as the flag library wants it.
@@ -88,14 +97,14 @@ func (a *app) parse(words []string) (*invocation, error) {
 	if err := inv.checkGlobalAliases(a.root.Flags); err != nil {
 		return nil, err
 	}
-	return inv, inv.checkArgs()
+	return inv, cmp.Or(inv.checkArgs(), inv.checkVariables(), inv.badValue)
 }
 
 // parseWord takes a word that is no flag: the verb, a subcommand, or an argument.
 func (a *app) parseWord(inv *invocation, word string) error {
 	candidates := a.root.Commands
 	if c := inv.command(); c != nil {
-		candidates = c.Subcommands
+		candidates = c.Commands
 	}
 	if len(candidates) == 0 {
 		inv.args = append(inv.args, word)
@@ -133,7 +142,6 @@ func (a *app) parseFlag(inv *invocation, word string, rest []string) (int, error
 		}
 		flag, global = inv.lookupFlag(a.root.Flags, meant)
 	}
-	// The library refuses two forms of one flag, so it only sees the first.
 	taken := []string{dashed(flag.Names()[0])}
 	if hasValue {
 		taken[0] += "=" + value
@@ -161,6 +169,9 @@ func (a *app) parseFlag(inv *invocation, word string, rest []string) (int, error
 		last := &taken[len(taken)-1]
 		*last = strings.TrimSuffix(*last, value) + d.String() // the library knows Go's notation only
 	}
+	if hasValue || flag.TakesValue() {
+		inv.badValue = cmp.Or(inv.badValue, checkValue(flag, value))
+	}
 	if err := inv.addSpelling(spelling{flag: flag, typed: dashed(name), value: value, isAlias: isAlias}); err != nil {
 		return 0, err
 	}
@@ -172,6 +183,57 @@ func (a *app) parseFlag(inv *invocation, word string, rest []string) (int, error
 	return len(taken) - 1, nil
 }
 
+// checkValue refuses a malformed Boolean or number. The library's message would name a function of strconv.
+func checkValue(flag cli.Flag, value string) error {
+	var err error
+	switch flag.(type) {
+	case *cli.BoolFlag:
+		if _, err := strconv.ParseBool(value); err != nil {
+			return usagef("invalid boolean value %q for -%s: parse error", value, flag.Names()[0])
+		}
+	case *cli.IntFlag:
+		_, err = strconv.ParseInt(value, 0, strconv.IntSize)
+	case *cli.Uint64Flag:
+		_, err = strconv.ParseUint(value, 0, 64)
+	case *cli.Float64Flag:
+		_, err = strconv.ParseFloat(value, 64)
+	}
+	if err == nil {
+		return nil
+	}
+	problem := "parse error"
+	if errors.Is(err, strconv.ErrRange) {
+		problem = "value out of range"
+	}
+	return usagef("invalid value %q for flag -%s: %s", value, flag.Names()[0], problem)
+}
+
+// checkVariables refuses a malformed environment variable of a flag. The library would not report it as a usage error.
+func (inv *invocation) checkVariables() error {
+	c := inv.command()
+	if c == nil {
+		return nil
+	}
+	for _, f := range c.Flags {
+		flag := f.(describedFlag)
+		for _, variable := range flag.GetEnvVars() {
+			value := os.Getenv(variable)
+			var err error
+			switch f.(type) {
+			case *cli.BoolFlag:
+				_, err = strconv.ParseBool(value)
+			case *cli.DurationFlag:
+				_, err = time.ParseDuration(value)
+			}
+			if value != "" && err != nil {
+				return usagef("could not parse %q as %s value from environment variable %q for flag %s: %w",
+					value, flag.TypeName(), variable, f.Names()[0], err)
+			}
+		}
+	}
+	return nil
+}
+
 // guardFlags restrict what a command does. An empty value would silently lift the restriction.
 var guardFlags = map[string][]string{
 	"heartbeat lead run":  {"fence", "service", "track-interface", "apart"},
@@ -181,7 +243,7 @@ var guardFlags = map[string][]string{
 }
 
 // lookupFlag finds a flag of the command or, where those apply, a global one.
-func (inv *invocation) lookupFlag(globals []cli.Flag, name string) (flag cli.DocGenerationFlag, global bool) {
+func (inv *invocation) lookupFlag(globals []cli.Flag, name string) (flag describedFlag, global bool) {
 	if c := inv.command(); c != nil {
 		if f := findFlag(c.Flags, name); f != nil {
 			return f, false
@@ -193,10 +255,10 @@ func (inv *invocation) lookupFlag(globals []cli.Flag, name string) (flag cli.Doc
 	return findFlag(globals, name), true
 }
 
-func findFlag(flags []cli.Flag, name string) cli.DocGenerationFlag {
+func findFlag(flags []cli.Flag, name string) describedFlag {
 	for _, f := range flags {
 		if slices.Contains(f.Names(), name) {
-			return f.(cli.DocGenerationFlag) // every flag type of the library is one
+			return f.(describedFlag) // every flag type of the library is one
 		}
 	}
 	return nil
@@ -217,7 +279,7 @@ func (inv *invocation) checkArgs() error {
 	if c == nil {
 		return nil
 	}
-	if len(c.Subcommands) > 0 && c.Action == nil {
+	if len(c.Commands) > 0 && c.Action == nil {
 		return usagef("%s %w", inv.name(), errNoSubcommand)
 	}
 	least, most := argBounds(c.ArgsUsage)

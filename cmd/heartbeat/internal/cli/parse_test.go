@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"maps"
 	"math"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip"
@@ -72,6 +74,8 @@ func TestUsageErrors(t *testing.T) {
 		"members --tag a --tag a=b":           `invalid --tag "a=b"`,
 		"members --watch --format yaml":       `--watch needs --format table, wide or jsonl`,
 		"members --watch=maybe":               `invalid boolean value`,
+		"lead run x --tries many -- true":     `invalid value "many" for flag -tries: parse error`,
+		"sessions --format json close x":      `flag provided but not defined: -format`,
 		"members n3":                          "`heartbeat members --name n3` lists only that member, and `heartbeat info n3` shows its details",
 		"events it's":                         "`heartbeat events --name 'it'\\''s'` shows only that member",
 		"health n3":                           `heartbeat health takes no arguments, but got "n3"`,
@@ -130,6 +134,51 @@ func TestUsageErrors(t *testing.T) {
 		if r.code != exitUsage || !strings.HasPrefix(r.stderr, "heartbeat: ") || !strings.Contains(r.stderr, want) || r.stdout != "" {
 			t.Errorf("%s: exit code %d, stdout %q, stderr %q, want %q", line, r.code, r.stdout, r.stderr, want)
 		}
+	}
+}
+
+func TestUnusableVariablesAreUsageErrors(t *testing.T) {
+	for _, c := range []struct{ variable, value, line, want string }{
+		{"HEARTBEAT_ADDRESS", "", "members", `address "" is not an agent's address`},
+		{"HEARTBEAT_FAULT_CONTAINERS", "maybe", "fault list", `could not parse "maybe" as bool value`},
+		{"HEARTBEAT_TASKS_WATCHDOG", "soon", "tasks run", `could not parse "soon" as duration value`},
+	} {
+		t.Run(c.variable, func(t *testing.T) {
+			t.Setenv(c.variable, c.value)
+			if r := heartbeat(t, c.line); r.code != exitUsage || !strings.Contains(r.stderr, c.want) {
+				t.Errorf("%s: exit code %d, stderr %q, want %q", c.line, r.code, r.stderr, c.want)
+			}
+		})
+	}
+}
+
+func TestRepeatableFlagsKeepCommasAndLoseSpaces(t *testing.T) {
+	a := newApp(nil, new(bytes.Buffer), new(bytes.Buffer))
+	var got []string
+	a.root.Command("config").Command("show").Action = func(_ context.Context, c *cli.Command) error {
+		got = c.StringSlice("tag")
+		return nil
+	}
+	err := a.run(t.Context(), []string{"config", "show", "--tag", " a=1,2 ", "--tag=b=3"})
+	if want := []string{"a=1,2", "b=3"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q and error %v, want %q", got, err, want)
+	}
+}
+
+// `tasks exec` and completion run a command line from within a command.
+func TestNestedCommandLineHasNoOuterFlags(t *testing.T) {
+	outer, inner := newApp(nil, io.Discard, io.Discard), newApp(nil, io.Discard, io.Discard)
+	outer.root.Command("version").Action = func(ctx context.Context, _ *cli.Command) error {
+		return inner.run(ctx, []string{"keygen"})
+	}
+	inner.root.Command("keygen").Action = func(_ context.Context, c *cli.Command) error {
+		if c.IsSet("json") {
+			t.Error("keygen sees the --json of version")
+		}
+		return nil
+	}
+	if err := outer.run(t.Context(), []string{"version", "--json"}); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -2,13 +2,14 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/diagnosis/partition"
 	"heartbeat/gossip/httpapi"
@@ -31,12 +32,12 @@ func (a *app) partitionsCmd() *cli.Command {
 	}
 }
 
-func (a *app) partitions(c *cli.Context) error {
+func (a *app) partitions(ctx context.Context, c *cli.Command) error {
 	apis, err := newClients(c)
 	if err != nil {
 		return err
 	}
-	replicas, err := replicaClients(c.Context, c)
+	replicas, err := replicaClients(ctx, c)
 	if err != nil {
 		a.note("the replicas of the service node are not queried: %s", clean(err.Error()))
 	}
@@ -47,8 +48,8 @@ func (a *app) partitions(c *cli.Context) error {
 	for i, api := range apis {
 		defer api.Close()
 		asking.Go(func() {
-			view, err := api.Members(c.Context, httpapi.Filter{})
-			if errs[i] = explain(c.Context, api, err); err == nil {
+			view, err := api.Members(ctx, httpapi.Filter{})
+			if errs[i] = explain(ctx, api, err); err == nil {
 				views[i] = view
 			}
 		})
@@ -71,7 +72,7 @@ func (a *app) partitions(c *cli.Context) error {
 	finding := partition.Diagnose(views)
 	if finding.Kind != partition.Complete && finding.Kind != partition.Separate {
 		// Without the status, as from an older agent, the finding rests on the views alone and says so.
-		if status, err := apis[first].Status(c.Context); err == nil {
+		if status, err := apis[first].Status(ctx); err == nil {
 			finding = finding.With(status)
 		}
 	}
@@ -79,11 +80,11 @@ func (a *app) partitions(c *cli.Context) error {
 		incomplete = &failure{code: exitFailed, err: errors.New("it is not known yet who reaches whom"),
 			hint: "retry in a few seconds, or query other nodes too by repeating --address"}
 	}
-	return cmp.Or(a.showPartitions(c, apis[first], finding), incomplete)
+	return cmp.Or(a.showPartitions(ctx, c, apis[first], finding), incomplete)
 }
 
 // showPartitions prints the finding. Unless that is a partition, it also prints the digests that one agent collects.
-func (a *app) showPartitions(c *cli.Context, api *httpapi.Client, finding partition.Finding) error {
+func (a *app) showPartitions(ctx context.Context, c *cli.Command, api *httpapi.Client, finding partition.Finding) error {
 	var split error
 	if finding.Divided() {
 		split = &failure{code: exitFailed, err: errors.New("some running members do not reach each other"),
@@ -93,9 +94,9 @@ func (a *app) showPartitions(c *cli.Context, api *httpapi.Client, finding partit
 	if split != nil && format == formatTable {
 		return cmp.Or(a.print(findingText(a.stdout, finding)), split)
 	}
-	answer, err := api.Partitions(c.Context)
+	answer, err := api.Partitions(ctx)
 	if err != nil && split == nil {
-		return explain(c.Context, api, err)
+		return explain(ctx, api, err)
 	}
 	if format != formatTable {
 		err = a.document(format, struct {
@@ -108,7 +109,7 @@ func (a *app) showPartitions(c *cli.Context, api *httpapi.Client, finding partit
 			headline += "\n"
 		}
 		err = a.print(headline + partitionsTable(a.stdout, answer).String() + partitionsText(answer))
-		a.noteCondition(c.Context, api, answer.Node, answer.Condition)
+		a.noteCondition(ctx, api, answer.Node, answer.Condition)
 	}
 	if err = cmp.Or(err, split); err != nil {
 		return err

@@ -2,9 +2,10 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/gossip/httpapi"
@@ -17,21 +18,21 @@ func (a *app) reloadCmd() *cli.Command {
 		Description: "Like SIGHUP, it reads the configuration, service, token and certificate files again.\n" +
 			"An invalid configuration changes nothing, and the exit code is then 2.",
 		Flags: []cli.Flag{&cli.StringFlag{Name: flagControl, Usage: "use the agent's control socket at `PATH` instead of the API, as its systemd unit does"}},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.IsSet(flagControl) {
 				var answer httpapi.ReloadAnswer
-				if err := callControl(c, agent.ReloadCommand, "", &answer, "restart the agent with systemctl restart heartbeat"); err != nil {
+				if err := callControl(ctx, c, agent.ReloadCommand, "", &answer, "restart the agent with systemctl restart heartbeat"); err != nil {
 					return err
 				}
 				return a.print(reloadText(&answer))
 			}
-			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
-				answer, err := api.Reload(c.Context)
+			return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+				answer, err := api.Reload(ctx)
 				if err != nil {
 					return err
 				}
 				return a.print(reloadText(answer))
-			})(c)
+			})(ctx, c)
 		},
 	}
 }

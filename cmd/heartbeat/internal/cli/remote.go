@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
@@ -32,11 +32,14 @@ const (
 	flagNoColor   = "no-color"
 )
 
+const addressEnv = "HEARTBEAT_ADDRESS"
+
 func globalFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: flagAddress, Aliases: []string{"a"}, Value: cli.NewStringSlice(config.DefaultAPIAddress), EnvVars: []string{"HEARTBEAT_ADDRESS"},
-			Usage: "`ADDRESS` of the agent's API: host:port, https://host:port or unix:/path (ui, partitions and why --cluster: repeat, or separate by commas); without it and without a token, " + config.DefaultAPISocket + " is tried first"},
-		&cli.StringFlag{Name: flagTokenFile, EnvVars: []string{"HEARTBEAT_TOKEN_FILE"},
+		&cli.StringSliceFlag{Name: flagAddress, Aliases: []string{"a"}, Value: []string{config.DefaultAPIAddress},
+			Sources: cli.EnvVars(addressEnv),
+			Usage:   "`ADDRESS` of the agent's API: host:port, https://host:port or unix:/path (ui, partitions and why --cluster: repeat, or separate by commas); without it and without a token, " + config.DefaultAPISocket + " is tried first"},
+		&cli.StringFlag{Name: flagTokenFile, Sources: cli.EnvVars("HEARTBEAT_TOKEN_FILE"),
 			Usage: "`FILE` with the API token"},
 		&cli.StringFlag{Name: flagTLSCA, Usage: "`FILE` with the CA (PEM) of the agent's certificate; enables TLS"},
 		&cli.StringFlag{Name: flagTLSCert, Usage: "`FILE` with the client certificate (PEM); enables TLS"},
@@ -48,36 +51,32 @@ func globalFlags() []cli.Flag {
 
 // ask makes the action of a verb that puts questions to an agent. An explicit
 // --timeout bounds all of them together.
-func (a *app) ask(f func(c *cli.Context, api *httpapi.Client) error) cli.ActionFunc {
-	return a.call(func(c *cli.Context, api *httpapi.Client) error {
+func (a *app) ask(f func(ctx context.Context, c *cli.Command, api *httpapi.Client) error) cli.ActionFunc {
+	return a.call(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 		if !c.IsSet(flagTimeout) {
-			return f(c, api)
+			return f(ctx, c, api)
 		}
 		d := c.Duration(flagTimeout)
-		ctx, cancel := context.WithTimeoutCause(c.Context, d,
+		ctx, cancel := context.WithTimeoutCause(ctx, d,
 			fmt.Errorf("the agent is %w at %s: no response within %v", httpapi.ErrNotReachable, api.Address(), d))
 		defer cancel()
-		outer := c.Context
-		defer func() { c.Context = outer }() // otherwise explain takes the timeout for an interruption
-		c.Context = ctx
-		return f(c, api)
+		return f(ctx, c, api)
 	})
 }
 
 // follow makes the action of a verb that reads a stream, which may last: until
 // nobody reads it.
-func (a *app) follow(f func(c *cli.Context, api *httpapi.Client) error) cli.ActionFunc {
-	return a.call(func(c *cli.Context, api *httpapi.Client) error {
-		ctx, cancel := a.stdout.whileRead(c.Context)
+func (a *app) follow(f func(ctx context.Context, c *cli.Command, api *httpapi.Client) error) cli.ActionFunc {
+	return func(ctx context.Context, c *cli.Command) error {
+		ctx, cancel := a.stdout.whileRead(ctx)
 		defer cancel()
-		c.Context = ctx
-		return f(c, api)
-	})
+		return a.call(f)(ctx, c)
+	}
 }
 
 // call makes the action of a verb that needs one agent.
-func (a *app) call(f func(c *cli.Context, api *httpapi.Client) error) cli.ActionFunc {
-	return func(c *cli.Context) error {
+func (a *app) call(f func(ctx context.Context, c *cli.Command, api *httpapi.Client) error) cli.ActionFunc {
+	return func(ctx context.Context, c *cli.Command) error {
 		api, err := newClient(c)
 		if err != nil {
 			return err
@@ -86,14 +85,14 @@ func (a *app) call(f func(c *cli.Context, api *httpapi.Client) error) cli.Action
 		if a.task.checkOnly {
 			return nil
 		}
-		return explain(c.Context, api, f(c, api))
+		return explain(ctx, api, f(ctx, c, api))
 	}
 }
 
 // newClient is the client of a verb that asks one agent.
-func newClient(c *cli.Context) (*httpapi.Client, error) {
+func newClient(c *cli.Command) (*httpapi.Client, error) {
 	if n := len(addresses(c)); n != 1 {
-		return nil, usagef("%d addresses are given, but %q queries one agent; only `heartbeat why --cluster`, `heartbeat partitions` and `heartbeat ui` query several", n, c.Command.FullName())
+		return nil, usagef("%d addresses are given, but %q queries one agent; only `heartbeat why --cluster`, `heartbeat partitions` and `heartbeat ui` query several", n, c.Name)
 	}
 	apis, err := newClients(c)
 	if err != nil {
@@ -104,7 +103,7 @@ func newClient(c *cli.Context) (*httpapi.Client, error) {
 
 // addresses lists the agents to ask, at least one. Commas separate them, but the
 // path of a unix socket may hold one.
-func addresses(c *cli.Context) []string {
+func addresses(c *cli.Command) []string {
 	if onlySocket(c) {
 		return []string{"unix:" + config.DefaultAPISocket}
 	}
@@ -142,12 +141,12 @@ func withLoopback(address string) string {
 }
 
 // prefersSocket reports whether to try the local agent's socket, which identifies the user, before loopback.
-func prefersSocket(c *cli.Context) bool {
+func prefersSocket(c *cli.Command) bool {
 	return !slices.ContainsFunc([]string{flagAddress, flagTokenFile, flagTLSCA, flagTLSCert}, c.IsSet)
 }
 
 // clientConfig has everything from the global flags but the address.
-func clientConfig(c *cli.Context) (cfg httpapi.ClientConfig, err error) {
+func clientConfig(c *cli.Command) (cfg httpapi.ClientConfig, err error) {
 	if c.IsSet(flagTimeout) && c.Duration(flagTimeout) <= 0 {
 		return cfg, usagef("invalid --%s %v: it must be positive", flagTimeout, c.Duration(flagTimeout))
 	}
@@ -165,7 +164,7 @@ func clientConfig(c *cli.Context) (cfg httpapi.ClientConfig, err error) {
 }
 
 // newClients makes a client for each of the addresses.
-func newClients(c *cli.Context) ([]*httpapi.Client, error) {
+func newClients(c *cli.Command) ([]*httpapi.Client, error) {
 	cfg, err := clientConfig(c)
 	if err != nil {
 		return nil, err
@@ -213,7 +212,7 @@ func readSecretFrom(r io.Reader, name string) (string, error) {
 
 // tlsConfig is nil unless a TLS flag was given; an https:// address then uses
 // the system's CAs.
-func tlsConfig(c *cli.Context) (*tls.Config, error) {
+func tlsConfig(c *cli.Command) (*tls.Config, error) {
 	ca, cert, key := c.String(flagTLSCA), c.String(flagTLSCert), c.String(flagTLSKey)
 	if ca == "" && cert == "" && key == "" {
 		return nil, nil

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/cmd/heartbeat/internal/base/wait"
@@ -52,19 +52,22 @@ func (a *app) renderCmd() *cli.Command {
 			&cli.DurationFlag{Name: "settle", Value: 500 * time.Millisecond, Usage: "collect changes for this `DURATION` before writing"},
 			&cli.DurationFlag{Name: "limit", Value: time.Minute, Usage: "stop a command that takes longer than this `DURATION`"},
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			r, err := a.readRendering(c)
 			if err != nil {
 				return err
 			}
 			if c.Bool("once") {
-				return a.ask(func(c *cli.Context, api *httpapi.Client) error { _, err := r.write(c.Context, api); return err })(c)
+				return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+					_, err := r.write(ctx, api)
+					return err
+				})(ctx, c)
 			}
-			return a.call(func(c *cli.Context, api *httpapi.Client) error {
+			return a.call(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 				declared := httpapi.ReportedTask{Name: filepath.Base(r.file.Path), Kind: tasks.KindTemplate}
 				defer a.task.declare(api, "render "+r.file.Path, declared)()
-				return stopped(c.Context, r.keep(c.Context, api))
-			})(c)
+				return stopped(ctx, r.keep(ctx, api))
+			})(ctx, c)
 		},
 	}
 }
@@ -84,7 +87,7 @@ type rendering struct {
 	state    tasks.Report // for the cluster, if the last rendering lacked a service or the agent was not ready
 }
 
-func (a *app) readRendering(c *cli.Context) (*rendering, error) {
+func (a *app) readRendering(c *cli.Command) (*rendering, error) {
 	args := c.Args().Slice()
 	for _, flag := range []string{"validate", "check"} {
 		if strings.ContainsAny(c.String(flag), `'"\$;&|<>*?`+"`") {

@@ -7,10 +7,11 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
 )
@@ -24,7 +25,7 @@ type app struct {
 	stdout *terminal
 	stderr io.Writer
 	now    func() time.Time
-	root   *cli.App
+	root   *cli.Command
 	task   taskMode
 }
 
@@ -42,31 +43,13 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 
 func newApp(stdin io.Reader, stdout, stderr io.Writer) *app {
 	a := &app{stdin: stdin, stdout: newTerminal(stdout), stderr: stderr, now: time.Now}
-	a.root = &cli.App{
-		Name:            "heartbeat",
-		Usage:           "gossip membership, failure detection and partition simulation",
-		Flags:           globalFlags(),
-		Commands:        a.commands(),
-		Writer:          stdout,
-		ErrWriter:       stderr,
-		HideHelp:        true, // help.go renders it, so that it also covers topics and options of both kinds
-		HideHelpCommand: true,
-		HideVersion:     true,
-		ExitErrHandler:  func(*cli.Context, error) {}, // finish decides; the library would end the process
-		OnUsageError:    onUsageError,
-		Before: func(c *cli.Context) error {
-			a.stdout.colour = a.stdout.colour && !c.Bool(flagNoColor)
-			return nil
-		},
-
-		DisableSliceFlagSeparator: true, // the value of a tag may hold a comma
+	a.root = &cli.Command{
+		Name:     "heartbeat",
+		Usage:    "gossip membership, failure detection and partition simulation",
+		Flags:    globalFlags(),
+		Commands: a.commands(),
 	}
-	applyDefaults(a.root.Commands)
 	return a
-}
-
-func onUsageError(_ *cli.Context, err error, _ bool) error {
-	return usagef("%w", err)
 }
 
 func (a *app) run(ctx context.Context, args []string) error {
@@ -80,14 +63,61 @@ func (a *app) run(ctx context.Context, args []string) error {
 	if inv.help || len(inv.path) == 0 {
 		return a.showHelp(inv.path)
 	}
-	return a.root.RunContext(ctx, inv.normalised())
+	return a.execute(ctx, branch(a.root, inv.path), inv.normalised())
 }
 
-// applyDefaults gives all commands and subcommands the root's handling of help and usage errors.
-func applyDefaults(cmds []*cli.Command) {
-	for _, c := range cmds {
-		c.HideHelp = true
-		c.OnUsageError = onUsageError
-		applyDefaults(c.Subcommands)
+// branch copies c with only the subcommands in path. The library prepares every command that it is given, which would
+// raise an agent's memory use.
+func branch(c *cli.Command, path []*cli.Command) *cli.Command {
+	pruned := *c
+	pruned.Commands = nil
+	if len(path) > 0 {
+		pruned.Commands = []*cli.Command{branch(path[0], path[1:])}
 	}
+	return &pruned
+}
+
+// execute has the library run a normalized command line. root must have the global flags.
+func (a *app) execute(ctx context.Context, root *cli.Command, words []string) error {
+	root.HideHelp = true // help.go renders it, so that it also covers topics and options of both kinds
+	root.ErrWriter = a.stderr
+	root.ExitErrHandler = func(context.Context, *cli.Command, error) {} // finish decides; the library would exit
+	root.OnUsageError = func(_ context.Context, _ *cli.Command, err error, _ bool) error { return usagef("%w", err) }
+	root.Before = a.applyGlobals
+	configureLists(root)
+	return root.Run(withoutCommand{ctx}, words)
+}
+
+func (a *app) applyGlobals(ctx context.Context, root *cli.Command) (context.Context, error) {
+	a.stdout.colour = a.stdout.colour && !root.Bool(flagNoColor)
+	// The library ignores an empty variable. HEARTBEAT_ADDRESS="$UNSET" must not select the local agent.
+	if _, found := os.LookupEnv(addressEnv); found && !root.IsSet(flagAddress) {
+		return ctx, root.Set(flagAddress, "")
+	}
+	return ctx, nil
+}
+
+// configureLists makes each use of a repeatable flag one value, without surrounding spaces, in c and its subcommands.
+func configureLists(c *cli.Command) {
+	c.DisableSliceFlagSeparator = true // the value of a tag may hold a comma
+	for _, f := range c.Flags {
+		if list, ok := f.(*cli.StringSliceFlag); ok {
+			list.Config.TrimSpace = true
+		}
+	}
+	for _, sub := range c.Commands {
+		configureLists(sub)
+	}
+}
+
+// withoutCommand hides the running command, which the library stores in its context. Otherwise a command line that
+// `tasks exec` or completion runs would become a subcommand of theirs, and would see their flags.
+type withoutCommand struct{ context.Context }
+
+func (c withoutCommand) Value(key any) any {
+	value := c.Context.Value(key)
+	if _, isCommand := value.(*cli.Command); isCommand {
+		return nil
+	}
+	return value
 }

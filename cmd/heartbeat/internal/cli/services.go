@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -32,7 +32,7 @@ func (a *app) servicesCmd() *cli.Command {
 			&cli.StringFlag{Name: "for", Usage: "sort instances by consistent hash of `KEY`, so that every node lists the same one first"},
 			formatFlag(formatTable, formatJSON, formatJSONL, formatYAML, formatNames),
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			name := c.Args().First()
 			filter, err := memberFilter(c)
 			if err != nil {
@@ -42,12 +42,12 @@ func (a *app) servicesCmd() *cli.Command {
 			if name == "" && (opts.Serving || opts.Tags != nil || opts.For != "") {
 				return usagef("--serving, --tag and --for need a service name, as in `heartbeat services web --serving`")
 			}
-			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
+			return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 				if name == "" {
-					return a.allServices(c.Context, api, c.String("format"))
+					return a.allServices(ctx, api, c.String("format"))
 				}
-				return a.oneService(c.Context, api, name, opts, c.String("format"))
-			})(c)
+				return a.oneService(ctx, api, name, opts, c.String("format"))
+			})(ctx, c)
 		},
 	}
 }

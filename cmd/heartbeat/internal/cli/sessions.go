@@ -1,11 +1,12 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -20,7 +21,7 @@ func (a *app) sessionsCmd() *cli.Command {
 			"When a session expires or its host dies, a release is queued until a releaser acknowledges it.",
 		Flags:  []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.ask(a.listSessions), // without a subcommand
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name: "list", Usage: "list this node's sessions (the default)", Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatYAML)},
 				Action: a.ask(a.listSessions),
@@ -43,12 +44,12 @@ func (a *app) sessionsCmd() *cli.Command {
 			{
 				Name: "beat", Usage: "send keepalives for sessions on this node", ArgsUsage: "ID...",
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "active", Usage: "also report that their clients were active"}},
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+				Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 					beats := httpapi.SessionBeats{IDs: c.Args().Slice()}
 					if c.Bool("active") {
 						beats = httpapi.SessionBeats{Active: beats.IDs}
 					}
-					renewal, err := api.RenewSessions(c.Context, beats)
+					renewal, err := api.RenewSessions(ctx, beats)
 					if err != nil {
 						return err
 					}
@@ -63,8 +64,8 @@ func (a *app) sessionsCmd() *cli.Command {
 			},
 			{
 				Name: "close", Usage: "end sessions on this node without a release", ArgsUsage: "ID...",
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-					unknown, err := api.CloseSessions(c.Context, c.Args().Slice())
+				Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+					unknown, err := api.CloseSessions(ctx, c.Args().Slice())
 					if err == nil && len(unknown) > 0 {
 						return notFound("this node has no session %s", someIDs(unknown))
 					}
@@ -79,14 +80,14 @@ func (a *app) sessionsCmd() *cli.Command {
 	}
 }
 
-func openSessions(c *cli.Context, api *httpapi.Client) error {
+func openSessions(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 	var batch []httpapi.SessionRequest
 	for _, id := range c.Args().Slice() {
 		batch = append(batch, httpapi.SessionRequest{
 			ID: id, TTLMS: c.Duration("ttl").Milliseconds(), IdleMS: c.Duration("idle").Milliseconds(), Note: c.String("note"),
 		})
 	}
-	epochs, err := api.OpenSessions(c.Context, batch)
+	epochs, err := api.OpenSessions(ctx, batch)
 	if err != nil && len(epochs) > 0 {
 		return fmt.Errorf("opened only the first %d of %d sessions: %w", len(epochs), len(batch), err)
 	}
@@ -110,8 +111,8 @@ func someIDs(ids []string) string {
 	return text
 }
 
-func (a *app) listSessions(c *cli.Context, api *httpapi.Client) error {
-	all, err := api.Sessions(c.Context)
+func (a *app) listSessions(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+	all, err := api.Sessions(ctx)
 	if err != nil {
 		return err
 	}
@@ -137,8 +138,8 @@ func (a *app) listSessions(c *cli.Context, api *httpapi.Client) error {
 	return a.print(t.String())
 }
 
-func (a *app) findSession(c *cli.Context, api *httpapi.Client) error {
-	s, err := api.FindSession(c.Context, c.Args().First())
+func (a *app) findSession(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+	s, err := api.FindSession(ctx, c.Args().First())
 	if err != nil {
 		return err
 	}

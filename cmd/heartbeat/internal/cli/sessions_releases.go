@@ -1,11 +1,12 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -21,11 +22,11 @@ func (a *app) releasesCommand() *cli.Command {
 	}
 }
 
-func (a *app) listReleases(c *cli.Context, api *httpapi.Client) error {
+func (a *app) listReleases(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 	if most := c.Int("max"); most < 1 || most > 100_000 {
 		return usagef("--max must be 1 to 100000")
 	}
-	all, err := api.PendingReleases(c.Context, c.Int("max"))
+	all, err := api.PendingReleases(ctx, c.Int("max"))
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func (a *app) changeReleasesCommand(name, usage, done string) *cli.Command {
 	return &cli.Command{
 		Name: name, Usage: usage, ArgsUsage: "[ID...]",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "all", Usage: "select all of this node's pending releases"}},
-		Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
+		Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 			which := httpapi.ReleaseSelection{IDs: c.Args().Slice(), All: c.Bool("all")}
 			if which.All == (len(which.IDs) > 0) {
 				return usagef("heartbeat sessions %s needs either session IDs or --all", name)
@@ -70,7 +71,7 @@ func (a *app) changeReleasesCommand(name, usage, done string) *cli.Command {
 			if name == "discard" {
 				change = api.DiscardReleases
 			}
-			changed, err := change(c.Context, which)
+			changed, err := change(ctx, which)
 			if err != nil {
 				return err
 			}

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/cmd/heartbeat/internal/runners/eventhook"
@@ -53,7 +53,7 @@ type sessionWatch struct {
 	position position
 }
 
-func (a *app) watchSessions(c *cli.Context) error {
+func (a *app) watchSessions(ctx context.Context, c *cli.Command) error {
 	w := &sessionWatch{app: a, jsonl: c.String("format") == formatJSONL}
 	switch {
 	case c.Bool("release") && c.NArg() == 0:
@@ -77,29 +77,29 @@ func (a *app) watchSessions(c *cli.Context) error {
 		return err
 	}
 	since = cmp.Or(c.String("since"), since)
-	return a.follow(func(c *cli.Context, api *httpapi.Client) error {
+	return a.follow(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 		within := c.Duration(flagAgentWithin)
-		if err := a.awaitAgent(c.Context, api, within); err != nil {
-			return stopped(c.Context, err)
+		if err := a.awaitAgent(ctx, api, within); err != nil {
+			return stopped(ctx, err)
 		}
 		if w.command == nil {
-			return stopped(c.Context, w.events(c.Context, api, since))
+			return stopped(ctx, w.events(ctx, api, since))
 		}
 		// Only the first connection must succeed. If awaitAgent has made it, the agent may be restarting by now.
-		err := api.Health(c.Context)
-		restarting := within > 0 && absence(c.Context, api, err) != nil
+		err := api.Health(ctx)
+		restarting := within > 0 && absence(ctx, api, err) != nil
 		if err != nil && !restarting {
-			return stopped(c.Context, err)
+			return stopped(ctx, err)
 		}
-		return stopped(c.Context, w.release(c, api, since))
-	})(c)
+		return stopped(ctx, w.release(ctx, c, api, since))
+	})(ctx, c)
 }
 
 // errAgentRestarted ends a watch of an old agent's events, because the new process may have a queue.
 var errAgentRestarted = errors.New("the agent has restarted")
 
 // release follows the agent through upgrades and downgrades: it uses the queue if there is one, and otherwise events.
-func (w *sessionWatch) release(c *cli.Context, api *httpapi.Client, since string) error {
+func (w *sessionWatch) release(ctx context.Context, c *cli.Command, api *httpapi.Client, since string) error {
 	var noting sync.Mutex
 	r := &releaser.Releaser{API: api, Command: *w.command, Stream: c.Bool("stream"), Parallel: c.Int("parallel")}
 	r.Watchdog = w.app.task.loops
@@ -131,7 +131,7 @@ func (w *sessionWatch) release(c *cli.Context, api *httpapi.Client, since string
 	r.Parallel = max(r.Parallel, 1)
 	for first := true; ; first = false {
 		began := time.Now()
-		if err := r.Run(c.Context); !errors.Is(err, releaser.ErrNoQueue) {
+		if err := r.Run(ctx); !errors.Is(err, releaser.ErrNoQueue) {
 			return err
 		}
 		if r.Stream {
@@ -139,13 +139,13 @@ func (w *sessionWatch) release(c *cli.Context, api *httpapi.Client, since string
 		}
 		r.Note("the agent has no release queue, so releases can be lost; upgrade it")
 		if !first || time.Since(began) > time.Second { // it has been replaced, so all of its events are new
-			info, err := api.Info(c.Context)
+			info, err := api.Info(ctx)
 			if err != nil {
 				return err
 			}
 			since = info.Epoch + "-0"
 		}
-		if err := w.events(c.Context, api, since); !errors.Is(err, errAgentRestarted) {
+		if err := w.events(ctx, api, since); !errors.Is(err, errAgentRestarted) {
 			return err
 		}
 	}

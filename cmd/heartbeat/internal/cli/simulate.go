@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
@@ -41,7 +41,7 @@ func (a *app) simulateCmd() *cli.Command {
 			"docs/simulate/scenarios.md explains how to write one. The exit code is 0 if all expectations\n" +
 			"hold, 1 if one fails or the run is interrupted, and 2 if the scenario is invalid or\n" +
 			"cannot run on this host.",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			a.simulateRunCmd(),
 			a.simulateListCmd(),
 			a.simulateShowCmd(),
@@ -77,7 +77,7 @@ func runFlags(files string) []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "out", Usage: "write " + files + " to the directory `DIR`"},
 		&cli.IntFlag{Name: "jobs", Usage: "maximum `NUMBER` of concurrent runs; each uses one core", DefaultText: "one per core",
-			Action: func(_ *cli.Context, n int) error {
+			Action: func(_ context.Context, _ *cli.Command, n int) error {
 				if n < 1 {
 					return usagef("invalid --jobs %d: it must be at least 1", n)
 				}
@@ -89,7 +89,7 @@ func runFlags(files string) []cli.Flag {
 }
 
 // overrides are what --set and --seeds say, as key=value.
-func overrides(c *cli.Context) ([]string, error) {
+func overrides(c *cli.Command) ([]string, error) {
 	set := c.StringSlice("set")
 	if !c.IsSet("seeds") {
 		return set, nil
@@ -107,7 +107,7 @@ func overrides(c *cli.Context) ([]string, error) {
 
 // loadExperiment reads the scenario that is the first argument, with the overrides of the command line. The note says
 // which of them come from --config.
-func loadExperiment(c *cli.Context) (e *simulator.Experiment, note string, err error) {
+func loadExperiment(c *cli.Command) (e *simulator.Experiment, note string, err error) {
 	set, err := overrides(c)
 	if err != nil {
 		return nil, "", err
@@ -174,8 +174,8 @@ func (a *app) reportWidth() int {
 
 // newSimulation prepares runs of a scenario, which last until end in virtual
 // time, with the seeds given.
-func (a *app) newSimulation(c *cli.Context, seeds scenario.Seeds, runs int, end time.Duration) (*simulation, error) {
-	opts, err := a.runners(c.Context)
+func (a *app) newSimulation(ctx context.Context, c *cli.Command, seeds scenario.Seeds, runs int, end time.Duration) (*simulation, error) {
+	opts, err := a.runners(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -249,13 +249,13 @@ func (s *simulation) note(line string) {
 // commandLine is the command that repeats this one, without the flags that only
 // say where results go, who looks on and how many runs there are at a time. In the service
 // simulate it is the one that starts the service, since no other does.
-func commandLine(c *cli.Context) string {
-	words, implied := []string{"heartbeat", simulateName, c.Command.Name}, ofService(c)
+func commandLine(c *cli.Command) string {
+	words, implied := []string{"heartbeat", simulateName, c.Name}, ofService(c)
 	if implied != nil {
 		words = []string{"docker-compose", "run", "--rm", "simulate"}
 	}
 	words = append(words, c.Args().Slice()...)
-	for _, f := range c.Command.Flags {
+	for _, f := range c.Flags {
 		name := f.Names()[0]
 		if !c.IsSet(name) || slices.Contains([]string{"out", "jobs", "details", "no-html", "trace", "watch", "speed", "no-open"}, name) {
 			continue

@@ -1,7 +1,9 @@
 package cli
 
 import (
-	"github.com/urfave/cli/v2"
+	"context"
+
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/simulator/report"
@@ -12,7 +14,7 @@ func (a *app) simulateCheckCmd() *cli.Command {
 	return &cli.Command{
 		Name: "check", Usage: "validate a scenario and describe its timeline without running it", ArgsUsage: scenarioArg,
 		Flags: []cli.Flag{seedsFlag(), overrideFlag()},
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			e, _, err := loadExperiment(c)
 			if err != nil {
 				return err
@@ -26,7 +28,7 @@ func (a *app) simulateSchemaCmd() *cli.Command {
 	return &cli.Command{
 		Name: "schema", Usage: "print the JSON Schema of scenario files, for editors",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "result", Usage: "print the schema of result.json instead"}},
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			if c.Bool("result") {
 				return a.print(string(report.Schema()))
 			}

@@ -3,7 +3,7 @@ package cli
 import (
 	"context"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/simulator"
 )
@@ -15,11 +15,11 @@ const childName = "child"
 func (a *app) simulateChildCmd() *cli.Command {
 	return &cli.Command{
 		Name: childName, Hidden: true, Usage: "run one seed for a parent process",
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			// Ctrl-C on a terminal reaches this process as well as its parent,
 			// which then ends it. Were it to end by itself, the parent could take
 			// that for a failure.
-			return simulator.Child(context.WithoutCancel(c.Context), a.stdin, a.stdout)
+			return simulator.Child(context.WithoutCancel(ctx), a.stdin, a.stdout)
 		},
 	}
 }

@@ -1,9 +1,10 @@
 package cli
 
 import (
+	"context"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/engine"
@@ -34,7 +35,7 @@ func (a *app) simulateCompareCmd() *cli.Command {
 	}
 }
 
-func (a *app) simulateCompare(c *cli.Context) error {
+func (a *app) simulateCompare(ctx context.Context, c *cli.Command) error {
 	arms, err := compareArms(c)
 	if err != nil {
 		return err
@@ -51,7 +52,7 @@ func (a *app) simulateCompare(c *cli.Context) error {
 		return err
 	}
 	seeds := e.Scenario.Seeds
-	s, err := a.newSimulation(c, seeds, max(len(arms), len(engines))*seeds.Len(), e.Scenario.End())
+	s, err := a.newSimulation(ctx, c, seeds, max(len(arms), len(engines))*seeds.Len(), e.Scenario.End())
 	if err != nil {
 		return err
 	}
@@ -59,15 +60,15 @@ func (a *app) simulateCompare(c *cli.Context) error {
 	s.note(realTime(seeds.Len(), e.Scenario.End(), engines...))
 	var comparison *results.Comparison
 	if engines != nil {
-		comparison, err = simulator.CompareEngines(c.Context, e, engines, s.opts)
+		comparison, err = simulator.CompareEngines(ctx, e, engines, s.opts)
 	} else {
 		s.countExtra(len(arms)*seeds.Len(), e.Scenario.End())
-		comparison, err = simulator.Compare(c.Context, e, arms, s.opts)
+		comparison, err = simulator.Compare(ctx, e, arms, s.opts)
 	}
 	if err = s.finish(err); comparison == nil {
 		return cannotRun(err)
 	}
-	return s.end(c.Context, "the comparison", err, documents{
+	return s.end(ctx, "the comparison", err, documents{
 		terminal: func(w io.Writer) error { return report.TerminalComparison(w, comparison, s.report) },
 		name:     "comparison.json", json: comparison.Write,
 		html: func(w io.Writer) error { return report.HTMLComparison(w, comparison) },
@@ -75,7 +76,7 @@ func (a *app) simulateCompare(c *cli.Context) error {
 }
 
 // compareArms reads --arm; there are none when engines are compared.
-func compareArms(c *cli.Context) ([]simulator.Arm, error) {
+func compareArms(c *cli.Command) ([]simulator.Arm, error) {
 	switch {
 	case c.IsSet("arm") && c.IsSet("engines"):
 		return nil, usagef("--arm and --engines cannot be used together: compare either settings or engines")

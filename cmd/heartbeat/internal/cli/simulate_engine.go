@@ -10,7 +10,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 	"github.com/rs/zerolog"
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/simulator/compose"
@@ -111,9 +111,9 @@ func closeEngines(list ...engine.Engine) {
 
 // ofService are the flags of `simulate run` that the service simulate of
 // docker-compose.yml gives; nil outside of it.
-func ofService(c *cli.Context) map[string]string {
+func ofService(c *cli.Command) map[string]string {
 	nodes := len(strings.Fields(os.Getenv(compose.NodesEnv)))
-	if c.Command.Name != "run" || c.String("engine") != composeName || nodes == 0 {
+	if c.Name != "run" || c.String("engine") != composeName || nodes == 0 {
 		return nil
 	}
 	return map[string]string{"engine": composeName, "seeds": "1"}
@@ -127,7 +127,7 @@ func (a *app) notices() zerolog.Logger {
 }
 
 // enginesOf reads --engines.
-func (a *app) enginesOf(c *cli.Context) ([]engine.Engine, error) {
+func (a *app) enginesOf(c *cli.Command) ([]engine.Engine, error) {
 	var list []engine.Engine
 	names := strings.Split(c.String("engines"), ",")
 	for i, name := range names {

@@ -1,11 +1,12 @@
 package cli
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/simulator/compose"
 	"heartbeat/simulator/engine"
@@ -26,14 +27,14 @@ func TestCommandOfTheService(t *testing.T) {
 	} {
 		t.Setenv(compose.NodesEnv, c.nodes)
 		verb := newApp(nil, new(strings.Builder), new(strings.Builder)).simulateRunCmd()
-		verb.Action = func(ctx *cli.Context) error {
-			if got := commandLine(ctx); got != c.command {
+		verb.Action = func(_ context.Context, cmd *cli.Command) error {
+			if got := commandLine(cmd); got != c.command {
 				t.Errorf("%s: %q, want %q", c.args, got, c.command)
 			}
 			return nil
 		}
-		app := &cli.App{Commands: []*cli.Command{verb}}
-		if err := app.Run(append([]string{"heartbeat", "run"}, strings.Fields(c.args)...)); err != nil {
+		app := &cli.Command{Commands: []*cli.Command{verb}}
+		if err := app.Run(t.Context(), append([]string{"heartbeat", "run"}, strings.Fields(c.args)...)); err != nil {
 			t.Error(err)
 		}
 	}

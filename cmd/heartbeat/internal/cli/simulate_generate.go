@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"context"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/simulator/scenario"
 )
@@ -22,7 +23,7 @@ func (a *app) simulateGenerateCmd() *cli.Command {
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "random `SEED`"},
 			&cli.StringFlag{Name: "faults", Usage: "use only these `KINDS` of faults, from " + strings.Join(scenario.RandomFaults(), ","), DefaultText: "all"},
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			r := scenario.Random{Nodes: c.Int("nodes"), Duration: c.Duration("duration"), Seed: c.Uint64("seed")}
 			if c.IsSet("faults") {
 				for kind := range strings.SplitSeq(c.String("faults"), ",") {

@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"context"
 	"strconv"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/simulator"
@@ -25,7 +26,7 @@ func (a *app) simulateListCmd() *cli.Command {
 	return &cli.Command{
 		Name: "list", Usage: "list the built-in scenarios",
 		Flags: []cli.Flag{formatFlag(formatTable, formatJSON, formatNames)},
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			all, err := builtinScenarios()
 			if err != nil {
 				return err
@@ -72,7 +73,7 @@ func builtinScenarios() ([]builtinScenario, error) {
 func (a *app) simulateShowCmd() *cli.Command {
 	return &cli.Command{
 		Name: "show", Usage: "print a scenario's file, for example as a starting point for your own", ArgsUsage: scenarioArg,
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			_, data, err := scenario.Read(c.Args().First())
 			if err != nil {
 				return usagef("%w", err)

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -8,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
@@ -49,7 +50,7 @@ func (a *app) simulateLoadCmd() *cli.Command {
 	}
 }
 
-func (a *app) simulateLoad(c *cli.Context) error {
+func (a *app) simulateLoad(ctx context.Context, c *cli.Command) error {
 	sizes, err := clusterSizes(c, "nodes", scenario.MinNodes)
 	if err != nil {
 		return err
@@ -70,7 +71,7 @@ func (a *app) simulateLoad(c *cli.Context) error {
 		return usagef("invalid --duration %s: it must be positive", c.Duration("duration"))
 	}
 	points := len(sizes) + 2*len(faults)*len(faultSizes) // each fault also runs with memberlist
-	s, err := a.newSimulation(c, seeds, points*seeds.Len(), 0)
+	s, err := a.newSimulation(ctx, c, seeds, points*seeds.Len(), 0)
 	if err != nil {
 		return err
 	}
@@ -84,7 +85,7 @@ func (a *app) simulateLoad(c *cli.Context) error {
 			_ = a.print(report.LoadRow(p) + "\n") // the report will fail as well
 		}
 	}
-	curve, err := simulator.LoadCurve(c.Context, sizes, simulator.LoadOptions{
+	curve, err := simulator.LoadCurve(ctx, sizes, simulator.LoadOptions{
 		Options: s.opts, Duration: c.Duration("duration"), Set: c.StringSlice("set"),
 		Faults: faults, FaultNodes: faultSizes, Measured: measured,
 		Accuracy: oracle.Accuracy{Within: c.Duration("within"), Mistake: c.Float64("mistake"), Loss: float64(loss)},
@@ -95,7 +96,7 @@ func (a *app) simulateLoad(c *cli.Context) error {
 	if measured != nil {
 		_ = a.print("\n")
 	}
-	return s.end(c.Context, "the measurement", err, documents{
+	return s.end(ctx, "the measurement", err, documents{
 		terminal: func(w io.Writer) error { return report.TerminalLoadCurve(w, curve, s.report) },
 		name:     "load.json", json: curve.Write,
 		html: func(w io.Writer) error { return report.HTMLLoadCurve(w, curve) },
@@ -126,7 +127,7 @@ func roughly(seconds float64) string {
 }
 
 // selectLoadFaults returns the faults and the sizes at which to measure them.
-func selectLoadFaults(c *cli.Context, idleSizes []int) (faults []string, sizes []int, err error) {
+func selectLoadFaults(c *cli.Command, idleSizes []int) (faults []string, sizes []int, err error) {
 	if c.String("faults") == "none" {
 		if c.IsSet("fault-nodes") {
 			return nil, nil, usagef("--fault-nodes has no effect with --faults none: remove one of them")
@@ -147,7 +148,7 @@ func selectLoadFaults(c *cli.Context, idleSizes []int) (faults []string, sizes [
 	return faults, sizes, nil
 }
 
-func clusterSizes(c *cli.Context, flag string, least int) ([]int, error) {
+func clusterSizes(c *cli.Command, flag string, least int) ([]int, error) {
 	var sizes []int
 	for word := range strings.SplitSeq(c.String(flag), ",") {
 		n, err := strconv.Atoi(strings.TrimSpace(word))

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
@@ -44,7 +44,7 @@ func (a *app) simulateRunCmd() *cli.Command {
 	}
 }
 
-func (a *app) simulateRun(c *cli.Context) error {
+func (a *app) simulateRun(ctx context.Context, c *cli.Command) error {
 	e, applied, err := loadExperiment(c)
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (a *app) simulateRun(c *cli.Context) error {
 			return err
 		}
 	}
-	s, err := a.newSimulation(c, seeds, seeds.Len(), e.Scenario.End())
+	s, err := a.newSimulation(ctx, c, seeds, seeds.Len(), e.Scenario.End())
 	if err != nil {
 		return err
 	}
@@ -97,14 +97,14 @@ func (a *app) simulateRun(c *cli.Context) error {
 		s.note("the simulation starts when you open the page; press Ctrl-C to exit, which prints a report if the scenario has finished")
 		run = a.watch(c.Float64("speed"), !c.Bool("no-open"))
 	}
-	res, err := run(c.Context, e, s.opts)
+	res, err := run(ctx, e, s.opts)
 	if err = s.finish(err); res == nil {
 		return cannotRun(err)
 	}
 	adjustable := slices.ContainsFunc(res.Checks, func(o oracle.Outcome) bool { return o.Vary != "" })
 	if err == nil && adjustable && !res.Partial && !on.RealTime() && !c.Bool("watch") {
 		fmt.Fprintln(a.stderr, "testing other settings; Ctrl-C skips that")
-		err = simulator.Advise(c.Context, e, res, s.opts)
+		err = simulator.Advise(ctx, e, res, s.opts)
 	}
 	if len(res.Runs) == 0 && s.out != "" {
 		s.out = "" // the report of an earlier run tells more than one of nothing
@@ -115,7 +115,6 @@ func (a *app) simulateRun(c *cli.Context) error {
 	if err := dropTraces(s.out, s.kept(res)); err != nil {
 		return cannotRun(err)
 	}
-	ctx := c.Context
 	if !res.Partial {
 		ctx = context.WithoutCancel(ctx) // there was nothing left to interrupt
 	}

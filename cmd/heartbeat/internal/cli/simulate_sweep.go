@@ -1,9 +1,10 @@
 package cli
 
 import (
+	"context"
 	"io"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/report"
@@ -29,7 +30,7 @@ func (a *app) simulateSweepCmd() *cli.Command {
 	}
 }
 
-func (a *app) simulateSweep(c *cli.Context) error {
+func (a *app) simulateSweep(ctx context.Context, c *cli.Command) error {
 	if !c.IsSet("vary") {
 		return usagef("--vary is required: specify a parameter and its values, such as --vary loss=0,1%%,5%%")
 	}
@@ -55,17 +56,17 @@ func (a *app) simulateSweep(c *cli.Context) error {
 		return err
 	}
 	seeds := e.Scenario.Seeds
-	s, err := a.newSimulation(c, seeds, points*seeds.Len(), e.Scenario.End())
+	s, err := a.newSimulation(ctx, c, seeds, points*seeds.Len(), e.Scenario.End())
 	if err != nil {
 		return err
 	}
 	s.note(applied)
 	s.countExtra(points*seeds.Len(), e.Scenario.End())
-	sweep, err := simulator.Sweep(c.Context, e, params, s.opts)
+	sweep, err := simulator.Sweep(ctx, e, params, s.opts)
 	if err = s.finish(err); sweep == nil {
 		return cannotRun(err)
 	}
-	return s.end(c.Context, "the sweep", err, documents{
+	return s.end(ctx, "the sweep", err, documents{
 		terminal: func(w io.Writer) error { return report.TerminalSweep(w, sweep, s.report) },
 		name:     "sweep.json", json: sweep.Write,
 		html: func(w io.Writer) error { return report.HTMLSweep(w, sweep) },

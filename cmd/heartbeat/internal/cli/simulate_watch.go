@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/diagnosis/ui"
 	"heartbeat/simulator"
@@ -20,7 +20,7 @@ import (
 const mostViews = 12
 
 // canWatch says why a run cannot be watched as it is asked for, if so.
-func canWatch(c *cli.Context, seeds scenario.Seeds, on engine.Engine) error {
+func canWatch(c *cli.Command, seeds scenario.Seeds, on engine.Engine) error {
 	speed := c.Float64("speed")
 	switch {
 	case !c.Bool("watch") && c.IsSet("speed"):

@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"context"
 	"maps"
 	"slices"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
@@ -17,31 +18,31 @@ func (a *app) tagsCmd() *cli.Command {
 		Usage: "show and change this node's tags",
 		Description: "Changes reach the whole cluster and are saved in data_dir. They last until the same\nkey changes in the configuration (node.tags).\n" +
 			"With node.save_tags: false, they also end when the agent restarts.",
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name: "show", Usage: "show the tags", Flags: format(),
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-					tags, err := api.Tags(c.Context)
+				Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+					tags, err := api.Tags(ctx)
 					return a.printTags(c, tags, err)
 				}),
 			},
 			{
 				Name: "set", Usage: "add or change tags, then show all tags", ArgsUsage: "KEY=VALUE...", Flags: format(),
-				Action: func(c *cli.Context) error {
+				Action: func(ctx context.Context, c *cli.Command) error {
 					set, err := gossip.ParseTags(c.Args().Slice())
 					if err != nil {
 						return usagef("%w", err)
 					}
-					return a.ask(func(c *cli.Context, api *httpapi.Client) error {
-						tags, err := api.UpdateTags(c.Context, set, nil)
+					return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+						tags, err := api.UpdateTags(ctx, set, nil)
 						return a.printTags(c, tags, err)
-					})(c)
+					})(ctx, c)
 				},
 			},
 			{
 				Name: "remove", Usage: "remove tags, then show the remaining ones", ArgsUsage: "KEY...", Flags: format(),
-				Action: a.ask(func(c *cli.Context, api *httpapi.Client) error {
-					tags, err := api.UpdateTags(c.Context, nil, c.Args().Slice())
+				Action: a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+					tags, err := api.UpdateTags(ctx, nil, c.Args().Slice())
 					return a.printTags(c, tags, err)
 				}),
 			},
@@ -49,7 +50,7 @@ func (a *app) tagsCmd() *cli.Command {
 	}
 }
 
-func (a *app) printTags(c *cli.Context, tags map[string]string, err error) error {
+func (a *app) printTags(c *cli.Command, tags map[string]string, err error) error {
 	if err != nil {
 		return err
 	}

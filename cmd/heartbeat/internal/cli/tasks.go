@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"os"
 	"runtime"
@@ -9,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip/httpapi"
@@ -19,7 +20,8 @@ const startRunner = "start the runner with systemctl enable --now heartbeat-task
 
 func (a *app) tasksCmd() *cli.Command {
 	control := func() cli.Flag {
-		return &cli.StringFlag{Name: flagControl, Value: tasks.DefaultControl, Usage: "`PATH` of the runner's control socket"}
+		return &cli.StringFlag{Name: flagControl, Value: tasks.DefaultControl, Local: true,
+			Usage: "`PATH` of the runner's control socket"}
 	}
 	return &cli.Command{
 		Name: "tasks", Category: categoryAsk,
@@ -28,13 +30,13 @@ func (a *app) tasksCmd() *cli.Command {
 			"code is 1 if a task is failing or a declaration could not be loaded. See docs/features/tasks.md.",
 		Flags:  []cli.Flag{control(), formatFlag(formatTable, formatJSON, formatYAML)},
 		Action: a.listTasks,
-		Subcommands: []*cli.Command{
+		Commands: []*cli.Command{
 			{
 				Name: "run", Usage: "run the declared tasks in the foreground until Ctrl-C or SIGTERM",
 				Description: "SIGHUP reloads them. The tasks inherit the flags that select the agent.",
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "dir", Value: tasks.DefaultDir, Usage: "`DIRECTORY` of the task files"}, control(),
-					&cli.DurationFlag{Name: "watchdog", EnvVars: []string{"HEARTBEAT_TASKS_WATCHDOG"}, DefaultText: "off",
+					&cli.DurationFlag{Name: "watchdog", Sources: cli.EnvVars("HEARTBEAT_TASKS_WATCHDOG"), DefaultText: "off",
 						Usage: "ask systemd to restart the runner if it hangs for this `DURATION`, unless the unit sets WatchdogSec"},
 				},
 				Action: a.runTasks,
@@ -43,13 +45,17 @@ func (a *app) tasksCmd() *cli.Command {
 				Name: "reload", Usage: "read the task files again, and restart only the tasks that changed",
 				Description: "If a declaration is invalid, nothing changes and the exit code is 2.",
 				Flags:       []cli.Flag{control()},
-				Action:      func(c *cli.Context) error { return a.changeTasks(c, tasks.ReloadCommand, "") },
+				Action: func(ctx context.Context, c *cli.Command) error {
+					return a.changeTasks(ctx, c, tasks.ReloadCommand, "")
+				},
 			},
 			{
 				Name: "restart", Usage: "restart one task and clear its failures", ArgsUsage: "NAME",
 				Description: "A job is stopped if it is running, and waits for its next scheduled time.",
 				Flags:       []cli.Flag{control()},
-				Action:      func(c *cli.Context) error { return a.changeTasks(c, tasks.RestartCommand, c.Args().First()) },
+				Action: func(ctx context.Context, c *cli.Command) error {
+					return a.changeTasks(ctx, c, tasks.RestartCommand, c.Args().First())
+				},
 			},
 			{
 				Name: "start", Usage: "run a job now on this host, and wait for its end", ArgsUsage: "NAME",
@@ -96,7 +102,7 @@ func (a *app) flagTypes(path []string) map[string]tasks.FlagType {
 	return types
 }
 
-func (a *app) runTasks(c *cli.Context) error {
+func (a *app) runTasks(ctx context.Context, c *cli.Command) error {
 	if d := c.Duration("watchdog"); d != 0 && d < time.Second {
 		return usagef("--watchdog must be 0 or at least 1s, not %v", d)
 	}
@@ -120,15 +126,15 @@ func (a *app) runTasks(c *cli.Context) error {
 		}
 		return flags
 	}
-	return tasks.Run(c.Context, o, tasks.Daemon{
+	return tasks.Run(ctx, o, tasks.Daemon{
 		Control: c.String(flagControl), Stderr: a.stderr, Watchdog: c.Duration("watchdog"),
 		Agent: func() (*httpapi.Client, error) { return newClient(c) },
 	})
 }
 
-func (a *app) listTasks(c *cli.Context) error {
+func (a *app) listTasks(ctx context.Context, c *cli.Command) error {
 	var list tasks.Listing
-	if err := callControl(c, tasks.ListCommand, "", &list, startRunner); err != nil {
+	if err := callControl(ctx, c, tasks.ListCommand, "", &list, startRunner); err != nil {
 		return err
 	}
 	var err error
@@ -164,10 +170,10 @@ func (a *app) taskTable(list []tasks.Status) string {
 	return t.String()
 }
 
-func (a *app) startJob(c *cli.Context) error {
+func (a *app) startJob(ctx context.Context, c *cli.Command) error {
 	name := c.Args().First()
 	var result tasks.RunResult
-	if err := callControl(c, tasks.StartCommand, name, &result, startRunner); err != nil {
+	if err := callControl(ctx, c, tasks.StartCommand, name, &result, startRunner); err != nil {
 		return err
 	}
 	if result.Error != "" {
@@ -176,9 +182,9 @@ func (a *app) startJob(c *cli.Context) error {
 	return a.print("job " + clean(name) + " succeeded\n")
 }
 
-func (a *app) changeTasks(c *cli.Context, command, name string) error {
+func (a *app) changeTasks(ctx context.Context, c *cli.Command, command, name string) error {
 	var changes tasks.Changes
-	if err := callControl(c, command, name, &changes, startRunner); err != nil {
+	if err := callControl(ctx, c, command, name, &changes, startRunner); err != nil {
 		return err
 	}
 	text := changeLine("stopped", changes.Stopped) + changeLine("restarted", changes.Restarted) +

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 	"heartbeat/cmd/heartbeat/internal/runners/tasks"
@@ -49,15 +49,15 @@ func (a *app) taskExecCmd() *cli.Command {
 	return &cli.Command{
 		Name: "exec", Hidden: true, ArgsUsage: "COMMAND...", Usage: "run a heartbeat command for `heartbeat tasks run`",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "check", Usage: "only validate the command"}},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			inner := newApp(a.stdin, a.stdout.Writer, a.stderr)
 			if inner.task.checkOnly = c.Bool("check"); !inner.task.checkOnly {
 				inner.task.byRunner, inner.task.loops = true, new(watchdog.Watchdog)
-				ctx, stop := context.WithCancel(context.WithoutCancel(c.Context)) // heartbeats go on during the grace
+				beating, stop := context.WithCancel(context.WithoutCancel(ctx)) // heartbeats go on during the grace
 				defer stop()
-				inner.task.reports = tasks.SendHeartbeats(ctx, inner.task.loops, tasks.OpenReports())
+				inner.task.reports = tasks.SendHeartbeats(beating, inner.task.loops, tasks.OpenReports())
 			}
-			return inner.run(c.Context, c.Args().Slice())
+			return inner.run(ctx, c.Args().Slice())
 		},
 	}
 }

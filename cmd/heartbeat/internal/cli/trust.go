@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/cmd/heartbeat/internal/cli/systemagent"
@@ -21,10 +21,10 @@ const (
 )
 
 // acts reports whether the command runs programs or writes files as the agent's responses direct. Every task does.
-func acts(c *cli.Context) bool {
-	switch c.Command.Name {
+func acts(c *cli.Command) bool {
+	switch c.Name {
 	case "run": // lead run and tasks run
-		return c.Lineage()[1].Command.Name != "simulate"
+		return c.Lineage()[1].Name != "simulate"
 	case "render":
 		return true
 	case "events":
@@ -36,17 +36,17 @@ func acts(c *cli.Context) bool {
 }
 
 // onlySocket reports whether the command waits for the system agent's socket instead of falling back to loopback.
-func onlySocket(c *cli.Context) bool {
+func onlySocket(c *cli.Command) bool {
 	return prefersSocket(c) && acts(c) && systemagent.Installed() && systemagent.ServesSocket()
 }
 
 // entrusts reports whether the command gives the agent a key (keys install), or exists to tell a script that it may act
 // as the leader (lead held).
-func entrusts(c *cli.Context) bool { return c.Command.Name == "install" || c.Command.Name == "held" }
+func entrusts(c *cli.Command) bool { return c.Name == "install" || c.Name == "held" }
 
 // verifier returns the check of who listens at an address, or nil. On an installed host, root's other commands get it
 // at the default port, because scripts act on their output, and some send a token.
-func verifier(c *cli.Context, address string) httpapi.ConnVerifier {
+func verifier(c *cli.Command, address string) httpapi.ConnVerifier {
 	if runtime.GOOS != "linux" {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/cmd/heartbeat/internal/diagnosis/tune"
@@ -35,7 +35,7 @@ func (a *app) tuneCmd() *cli.Command {
 			&cli.StringFlag{Name: "scenario", Usage: "write a scenario with the measured faults to this `FILE`, and print the command that runs it"},
 			formatFlag(formatText, formatJSON, formatYAML),
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			since, isTime, err := readSince(c.String("since"))
 			if err != nil || !isTime {
 				return usagef("--since %q is not a duration (7d) or a time (\"2026-03-01 22:00\")", c.String("since"))
@@ -47,7 +47,9 @@ func (a *app) tuneCmd() *cli.Command {
 			if c.IsSet("scenario") && c.String("scenario") == "" {
 				return usagef("--scenario needs a file name")
 			}
-			return a.ask(func(c *cli.Context, api *httpapi.Client) error { return a.tune(c, api, since, minData) })(c)
+			return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+				return a.tune(ctx, c, api, since, minData)
+			})(ctx, c)
 		},
 	}
 }
@@ -58,15 +60,15 @@ type tuning struct {
 	Command string `json:"command,omitempty"` // runs the scenario
 }
 
-func (a *app) tune(c *cli.Context, api *httpapi.Client, since string, minData time.Duration) error {
-	info, err := api.Info(c.Context)
+func (a *app) tune(ctx context.Context, c *cli.Command, api *httpapi.Client, since string, minData time.Duration) error {
+	info, err := api.Info(ctx)
 	if err != nil {
 		return err
 	}
 	if !info.Features.Has(httpapi.FeatureLinks) {
 		return errors.New("this agent's release takes no measurements: upgrade it, or ask another with --address")
 	}
-	detector, err := api.Detector(c.Context)
+	detector, err := api.Detector(ctx)
 	if err != nil {
 		return err
 	}
@@ -88,7 +90,7 @@ func (a *app) tune(c *cli.Context, api *httpapi.Client, since string, minData ti
 		Verdicts: cfg.Detector == gossip.DetectorVerdicts, ProbeInterval: cfg.ProbeInterval, ProbeTimeout: cfg.ProbeTimeout,
 		SuspicionMult: cfg.SuspicionMult, Silence: cfg.VerdictSilence, Stall: cfg.VerdictStall,
 	}
-	if err := readRecords(c.Context, api, since, &in); err != nil {
+	if err := readRecords(ctx, api, since, &in); err != nil {
 		return err
 	}
 	out := tuning{Report: tune.Advise(in)}

@@ -8,7 +8,7 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/diagnosis/ui"
 	"heartbeat/gossip/httpapi"
@@ -26,7 +26,7 @@ func (a *app) uiCmd() *cli.Command {
 			&cli.IntFlag{Name: "port", Usage: "serve the page at this `PORT`, as for ssh -L", DefaultText: "any free port"},
 			&cli.StringFlag{Name: "bind", Value: "127.0.0.1", Usage: "listen on this `ADDRESS`; use 0.0.0.0 in a container whose port is published on loopback"},
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if port := c.Int("port"); port < 0 || port > 65535 {
 				return usagef("--port %d is out of range: use 1 to 65535", port)
 			}
@@ -42,7 +42,7 @@ func (a *app) uiCmd() *cli.Command {
 					agent.Close()
 				}
 			}()
-			if err := a.anyAnswers(c.Context, agents); err != nil {
+			if err := a.anyAnswers(ctx, agents); err != nil {
 				return err
 			}
 			page := ui.New(agents, c.Bool("allow-changes"))
@@ -54,7 +54,7 @@ func (a *app) uiCmd() *cli.Command {
 			if err != nil {
 				return err
 			}
-			return serve(c.Context)
+			return serve(ctx)
 		},
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 	"github.com/xrash/smetrics"
 
 	"heartbeat/cmd/heartbeat/internal/config"
@@ -72,7 +72,7 @@ func (inv *invocation) unexpectedArgument() error {
 	return usagef("%s takes no arguments, but got %q", inv.name(), word)
 }
 
-func (inv *invocation) unknownFlag(root *cli.App, word string) error {
+func (inv *invocation) unknownFlag(root *cli.Command, word string) error {
 	typed, _, _ := strings.Cut(word, "=")
 	name := strings.TrimLeft(typed, "-")
 	if hint := inv.flagHint(root, name); hint != "" {
@@ -84,7 +84,7 @@ func (inv *invocation) unknownFlag(root *cli.App, word string) error {
 	return usagef("%s has no flag %s: see %q", inv.name(), typed, inv.name()+" --help")
 }
 
-func (inv *invocation) flagHint(root *cli.App, name string) string {
+func (inv *invocation) flagHint(root *cli.Command, name string) string {
 	c := inv.command()
 	if c == nil {
 		return inv.misplacedFlagHint(root.Commands, name)
@@ -95,7 +95,7 @@ func (inv *invocation) flagHint(root *cli.App, name string) string {
 	if c.Command(name) != nil { // as in Serf's `tags -set` and `keys -list`
 		return fmt.Sprintf("use `%s %s`", inv.name(), name)
 	}
-	if hint := wordSuggestions[inv.key()][name]; hint != "" && len(c.Subcommands) > 0 {
+	if hint := wordSuggestions[inv.key()][name]; hint != "" && len(c.Commands) > 0 {
 		return hint
 	}
 	_, isSetting := config.Lookup(name)
@@ -106,7 +106,7 @@ func (inv *invocation) flagHint(root *cli.App, name string) string {
 	if hint := clientFlagSuggestions[name]; hint != "" && inv.path[0].Category == categoryAsk {
 		return hint
 	}
-	return inv.misplacedFlagHint(c.Subcommands, name)
+	return inv.misplacedFlagHint(c.Commands, name)
 }
 
 // misplacedFlagHint recognizes a flag that comes before its command.

@@ -2,10 +2,11 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"runtime"
 	"runtime/debug"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 )
 
 // release is the only source of the version number. scripts/package/source.sh reads this line.
@@ -53,7 +54,7 @@ func (a *app) versionCmd() *cli.Command {
 		Name:  "version",
 		Usage: "show the version",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON"}},
-		Action: func(c *cli.Context) error {
+		Action: func(_ context.Context, c *cli.Command) error {
 			b := currentBuild()
 			if c.Bool("json") {
 				return a.document(formatJSON, b)

@@ -1,11 +1,12 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/membership"
@@ -27,36 +28,36 @@ func (a *app) whyCmd() *cli.Command {
 			&cli.BoolFlag{Name: "cluster", Usage: "query every agent in --address and compare their views"},
 			formatFlag(formatTable, formatJSON, formatYAML),
 		},
-		Action: func(c *cli.Context) error {
+		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.Bool("cluster") {
-				return a.whyCluster(c)
+				return a.whyCluster(ctx, c)
 			}
-			return a.ask(func(c *cli.Context, api *httpapi.Client) error {
-				return a.why(c, api, c.Args().First())
-			})(c)
+			return a.ask(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
+				return a.why(ctx, c, api, c.Args().First())
+			})(ctx, c)
 		},
 	}
 }
 
 // why prints the story at once, and then what a probe finds.
-func (a *app) why(c *cli.Context, api *httpapi.Client, name string) error {
+func (a *app) why(ctx context.Context, c *cli.Command, api *httpapi.Client, name string) error {
 	if format := c.String("format"); format != formatTable {
-		why, err := api.Why(c.Context, name)
+		why, err := api.Why(ctx, name)
 		if err != nil {
-			return noSuchMember(c.Context, api, name, err)
+			return noSuchMember(ctx, api, name, err)
 		}
 		return a.document(format, why)
 	}
-	why, err := api.Story(c.Context, name)
+	why, err := api.Story(ctx, name)
 	if err != nil {
-		return noSuchMember(c.Context, api, name, err)
+		return noSuchMember(ctx, api, name, err)
 	}
 	err = a.print(whyText(a.stdout, why))
 	if err != nil || why.Member == nil || why.Member.State == membership.Alive.String() {
 		return err
 	}
-	if why, err = api.Why(c.Context, name); err != nil {
-		return noSuchMember(c.Context, api, name, err)
+	if why, err = api.Why(ctx, name); err != nil {
+		return noSuchMember(ctx, api, name, err)
 	}
 	return a.print(presentText(a.stdout, why.Present))
 }

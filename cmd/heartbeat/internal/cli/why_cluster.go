@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/urfave/cli/v2"
+	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
 )
@@ -53,7 +53,7 @@ type observation struct {
 // unknown is the state of a member that the observer does not know.
 const unknown = "unknown"
 
-func (a *app) whyCluster(c *cli.Context) error {
+func (a *app) whyCluster(ctx context.Context, c *cli.Command) error {
 	apis, err := newClients(c)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (a *app) whyCluster(c *cli.Context) error {
 		return usagef("--cluster compares agents, but only %s is given: list them with --address A --address B", apis[0].Address())
 	}
 	name := c.Args().First()
-	answer, err := compare(c.Context, apis, name)
+	answer, err := compare(ctx, apis, name)
 	if err != nil {
 		return err
 	}

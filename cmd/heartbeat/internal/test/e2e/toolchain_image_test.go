@@ -15,7 +15,7 @@ import (
 // toolchainImage imports the installed Go toolchain as a stand-in for the golang image, so that no test pulls one. It
 // includes the modules and the compiled packages that the Dockerfile needs, which keeps the build offline and short.
 func toolchainImage(t *testing.T) string {
-	p := project{t: t, root: repository(t), env: []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false -tags=urfave_cli_no_docs -gcflags=all=-dwarf=false"}}
+	p := project{t: t, root: repository(t), env: []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false -gcflags=all=-dwarf=false"}}
 	goEnv := func(name string) string { return strings.TrimSpace(p.must(time.Minute, "go", "env", name)) }
 	root, modules, cache := goEnv("GOROOT"), goEnv("GOMODCACHE"), goEnv("GOCACHE")
 	files := map[string]bool{}

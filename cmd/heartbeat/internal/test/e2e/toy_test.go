@@ -49,7 +49,7 @@ func buildWithToy(t *testing.T) string {
 	if err := errors.Join(err, os.WriteFile(dir+"/overlay.json", overlay, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	build := exec.Command("go", "build", "-trimpath", "-tags", "urfave_cli_no_docs", "-ldflags", "-s -w",
+	build := exec.Command("go", "build", "-trimpath", "-ldflags", "-s -w",
 		"-overlay", dir+"/overlay.json", "-o", dir+"/heartbeat", "heartbeat/cmd/heartbeat")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {

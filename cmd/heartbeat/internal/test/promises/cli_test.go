@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	urfave "github.com/urfave/cli/v2"
+	urfave "github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/cli"
 )
@@ -88,7 +88,7 @@ func commandLines(t *testing.T) []string {
 				lines = append(lines, before+name)
 			}
 			lines = append(lines, flagLines(t, before+c.Name+" ", c.Flags)...)
-			visit(before+c.Name+" ", c.Subcommands)
+			visit(before+c.Name+" ", c.Commands)
 		}
 	}
 	visit("", root.Commands)
@@ -111,14 +111,14 @@ func flagLines(t *testing.T, before string, flags []urfave.Flag) []string {
 		if flag.TakesValue() {
 			value = " VALUE"
 		}
-		for _, name := range flag.Names() {
+		for _, name := range f.Names() {
 			lines = append(lines, before+"--"[:min(2, len(name))]+name+value)
 		}
-		long := before + "--" + flag.Names()[0]
+		long := before + "--" + f.Names()[0]
 		for _, variable := range flag.GetEnvVars() {
 			lines = append(lines, long+" $"+variable)
 		}
-		if flag.Names()[0] == "format" {
+		if f.Names()[0] == "format" {
 			for _, choice := range completions(t, long) {
 				lines = append(lines, long+" "+choice)
 			}
