@@ -49,14 +49,18 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 	skip := func(why, fix string) ([]gossip.Finding, error) {
 		return append(findings, gossip.Finding{Check: "network", Result: gossip.FindingUnchecked, Message: why, Fix: fix}), ctx.Err()
 	}
-	if cfg.Keyring, err = loadKeyring(ctx, s); err != nil {
+	cfg.Keyring, err = loadKeyring(ctx, s)
+	if err == nil && cfg.Keyring == nil && s.OwnKeyring {
+		cfg.Keyring, err = futureKeyring(s)
+	}
+	if err != nil {
 		return skip("nothing can be tested without the keyring", "")
 	}
 	var members []netip.AddrPort
 	seeds := s.Seeds
 	if api != nil {
 		if info.Encrypted && cfg.Keyring == nil {
-			return skip("the running agent uses a keyring that these settings do not name", "pass the agent's --config or --keyring")
+			return skip("the running agent uses a keyring that these settings do not name", "pass the agent's --config, --data-dir or --keyring")
 		}
 		adopt(&cfg, s, info)
 		members = sampleMembers(ctx, api)
@@ -79,25 +83,39 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 	return append(findings, network...), nil
 }
 
-// withKeyOfRunning drops the default keyring from the settings unless the running agent uses it. That agent may have
-// been given another one, or none, by a flag.
+// withKeyOfRunning replaces the default keyring by the one of this user that the running agent uses, or else by none.
+// That agent may have been given a name, a data directory or a keyring by a flag.
 func withKeyOfRunning(ctx context.Context, s *config.Settings, api *httpapi.Client, info *httpapi.Info) *config.Settings {
 	if api == nil || !s.OwnKeyring {
 		return s
 	}
-	ring, err := gossip.LoadKeyring(s.KeyringPath)
-	if info.Encrypted && errors.Is(err, fs.ErrPermission) {
-		return s // the check of the files advises sudo
-	}
-	if info.Encrypted && err == nil {
-		keys, _ := api.Keys(ctx) // without them, the keyring counts as another one
-		if len(keys) > 0 && keys[0].ID == ring.List()[0].ID {
-			return s
+	found := *s
+	if info.Encrypted {
+		if _, err := gossip.LoadKeyring(s.KeyringPath); errors.Is(err, fs.ErrPermission) {
+			return s // the check of the files advises sudo
+		}
+		keys, _ := api.Keys(ctx) // without them, every keyring counts as another one
+		for _, found.KeyringPath = range s.GeneratedKeyrings() {
+			ring, err := gossip.LoadKeyring(found.KeyringPath)
+			if err == nil && len(keys) > 0 && keys[0].ID == ring.List()[0].ID {
+				return &found
+			}
 		}
 	}
-	without := *s
-	without.KeyringPath, without.OwnKeyring = "", false
-	return &without
+	found.KeyringPath, found.OwnKeyring = "", false
+	return &found
+}
+
+// futureKeyring returns the key that the first start of the agent would copy, or one like it would generate.
+func futureKeyring(s *config.Settings) (*gossip.Keyring, error) {
+	if s.CopiesSharedKey && !isMissing(s.SharedKeyringPath) {
+		return gossip.LoadKeyring(s.SharedKeyringPath)
+	}
+	key, err := gossip.GenerateKey(256)
+	if err != nil {
+		return nil, err
+	}
+	return gossip.NewKeyring(key)
 }
 
 // adopt fills in what the running agent was started with, where the settings have only a default.

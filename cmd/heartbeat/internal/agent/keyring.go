@@ -26,11 +26,6 @@ func openKeyring(ctx context.Context, s *config.Settings) (*gossip.Keyring, erro
 	if ring, err := loadKeyring(ctx, s); ring != nil || err != nil || !s.OwnKeyring {
 		return ring, err
 	}
-	if s.DataDir != "" {
-		if err := makeDir(s.DataDir); err != nil {
-			return nil, s.Blame("data_dir", dataDirError(s.DataDir, err))
-		}
-	}
 	create := generateKeyring
 	if s.CopiesSharedKey {
 		create = func(path string) error { return copySharedKeyring(s.SharedKeyringPath, path) }

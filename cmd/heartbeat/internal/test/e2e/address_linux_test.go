@@ -204,7 +204,7 @@ func TestOnlyTheHostsOwnIPv6AddressIsAdvertised(t *testing.T) {
 				eventually(t, a.lists("n1 [fd00:9::1]", "n2 [fd00:9::2]", "n3 [fd00:9::3]"))
 				eventually(t, a.says(0, "status"))
 			}
-			atOnce(t, h.prints("[fd00:9::3]:7946", program, "--address", agents[2].api, "doctor"))
+			atOnce(t, h.prints("[fd00:9::3]:7946", program, "--address", agents[2].api, "doctor", "--keyring", sharedKeyring(t)))
 			h.do("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; }; "+
 				"add set inet f seen { type ipv6_addr; flags dynamic; }; add rule inet f in udp dport 7946 add @seen { ip6 saddr }")
 			eventually(t, h.prints("fd00:9::2", "nft", "list set inet f seen")) // members attribute packets by their source

@@ -51,6 +51,14 @@ func TestFirstUseNeedsNoKey(t *testing.T) {
 				t.Errorf("%s is not encrypted: %v", a.name, err)
 			}
 		}
+		// The doctor finds the key of a running agent, and the one that a fourth would get.
+		for _, args := range [][]string{
+			{"--address", agents[1].api},
+			{"--api", "", "--name", "n4", "--bind", "127.0.0.1", "--port", "0", "--join", fmt.Sprint("127.0.0.1:", port)},
+		} {
+			out, errs, _ := heartbeat(t, []string{"XDG_STATE_HOME=" + state}, append([]string{"doctor"}, args...)...)
+			wantIn(t, out+errs, "udp: works to and from n1")
+		}
 	}
 }
 

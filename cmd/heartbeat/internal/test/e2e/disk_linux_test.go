@@ -50,6 +50,8 @@ func TestFullDisk(t *testing.T) {
 	seed := newAgent(t, "n1")
 	info := seed.start()
 	a := newAgent(t, "n2", "DATA_DIR="+dir, "CLUSTER_SEEDS="+info.Advertise)
+	wantIn(t, a.fails(), "cannot save a new key", "no space left on device")
+	a.givenKey = true
 	a.start()
 	eventually(t, a.sees(2, 0, 0))
 	eventually(t, func() error { return contains(a.output(), "cannot save the known members") })

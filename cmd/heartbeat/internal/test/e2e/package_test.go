@@ -102,7 +102,7 @@ func TestPackageOnDebian(t *testing.T) {
 
 	m.sh("cp /usr/bin/heartbeat /tmp/other") // which no package removes
 	m.sh("set -e; " + recipe(t, "Generate one key") + "cp /var/lib/heartbeat/keyring.json /root")
-	m.sh("systemd-run --unit=other /tmp/other agent --name other --bind 127.0.0.2 --port 7947 --api 127.0.0.2:7980 --keyring /root/keyring.json")
+	m.sh("systemd-run --unit=other /tmp/other agent --name other --bind 127.0.0.2 --port 7947 --api 127.0.0.2:7980 --data-dir /tmp/state --keyring /root/keyring.json")
 	settings := strings.Replace(recipe(t, "Add the seeds and the keyring to `/etc/heartbeat/agent.yaml`"), "10.0.0.1, 10.0.0.2", "127.0.0.2:7947", 1)
 	m.sh("cat >>/etc/heartbeat/agent.yaml <<'.'\n" + settings + ".\nsystemctl restart heartbeat")
 	others := "/tmp/other --address 127.0.0.2:7980 members --state "
@@ -122,6 +122,7 @@ func TestPackageOnDebian(t *testing.T) {
 
 	// The check before the restart knows the unit's variables.
 	m.sh(`cp /etc/heartbeat/agent.yaml /root; sed -i '/^encryption:/,$d' /etc/heartbeat/agent.yaml`)
+	m.sh("rm /var/lib/heartbeat/own-keyring.json") // of the first start, which had no seeds
 	wantIn(t, m.sh("heartbeat config check 2>&1 || true"), "has no key")
 	m.sh("echo 'HEARTBEAT_ENCRYPTION_KEYRING=\"/var/lib/heartbeat/keyring.json\"' >/run/variables; chmod 600 /run/variables")
 	for _, line := range []string{"Environment=HEARTBEAT_ENCRYPTION_KEYRING=/var/lib/heartbeat/keyring.json", "EnvironmentFile=/run/variables"} {

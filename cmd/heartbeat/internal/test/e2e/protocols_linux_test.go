@@ -81,7 +81,7 @@ func TestAdviceOnMistakesInJoining(t *testing.T) {
 	n3 := h.launch("n3", seed1+":7981", "PROFILE=wan")
 	eventually(t, n3.says(1, "health --ready", "an HTTP server listens there", "gossip port"))
 
-	out, _ := exec.Command(h.program, "doctor", "--address", n3.api).CombinedOutput()
+	out, _ := exec.Command(h.program, "doctor", "--address", n3.api, "--keyring", sharedKeyring(t)).CombinedOutput()
 	wantIn(t, string(out), "10.9.0.1:7981")
 
 	n3.succeed("join", "10.9.0.1")

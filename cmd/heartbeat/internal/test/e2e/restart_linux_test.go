@@ -147,10 +147,11 @@ func TestSeedThatListsOnlyReadyAgentsIsNamed(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	n1.set("CLUSTER_SEEDS=file:" + file)
+	keyring := sharedKeyring(t)
+	n1.set("CLUSTER_SEEDS=file:"+file, "ENCRYPTION_KEYRING="+keyring)
 	n1.start()
 	eventually(t, n1.says(1, "status", "lists only ready agents", "publishNotReadyAddresses"))
-	eventually(t, n1.says(1, "doctor --join file:"+file, "publishNotReadyAddresses"))
+	eventually(t, n1.says(1, "doctor --keyring "+keyring+" --join file:"+file, "publishNotReadyAddresses"))
 	n1.succeed("health") // the image's health check
 }
 

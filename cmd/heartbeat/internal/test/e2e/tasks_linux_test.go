@@ -109,9 +109,9 @@ func TestOtherEndpointsOfAnInstalledHost(t *testing.T) {
 	installedHost(t).steps(
 		`ip address add 10.0.0.1/24 dev eth0; ip address add 10.0.0.2/24 dev eth0
 		heartbeat keygen --token token >/dev/null --token-for 60900:0:/etc/heartbeat/token --token-for "$(id -u nobody):0:/run/nobody/token"
-		agent heartbeat n1 --port 7001 --api :7981 --set api.token_file=/etc/heartbeat/token &
-		agent nobody other --port 7002 --api :7982 --set api.token_file=/run/nobody/token --set api.socket=/run/nobody/api &
-		install -d -m 1777 /run/shared; agent nobody third --port 7003 --api unix:/run/shared/api &
+		HOME=/var/lib/heartbeat agent heartbeat n1 --port 7001 --api :7981 --set api.token_file=/etc/heartbeat/token &
+		HOME=/run/nobody agent nobody other --port 7002 --api :7982 --set api.token_file=/run/nobody/token --set api.socket=/run/nobody/api &
+		install -d -m 1777 /run/shared; HOME=/run/nobody agent nobody third --port 7003 --api unix:/run/shared/api &
 		export HEARTBEAT_TOKEN_FILE=/etc/heartbeat/token`, "",
 		`for host in 127.0.0.1 '[::1]' 10.0.0.1 10.0.0.2; do `+render+`$host:7981 && cat out; done`, "n1 n1 n1 n1",
 		`for host in 127.0.0.1 '[::1]' 10.0.0.1 10.0.0.2; do `+render+`$host:7982 || true; done 2>&1 | grep -c 'user nobody'`, "4",
