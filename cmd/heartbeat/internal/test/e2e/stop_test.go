@@ -21,7 +21,12 @@ func TestStopWithoutAQuorumIsALeave(t *testing.T) {
 	t.Parallel()
 	agents := startCluster(t, 4)
 	n1, n4 := agents[0], agents[3]
-	eventually(t, n1.says(0, "lead voters n1 n2 n3 --new"))
+	eventually(t, func() error {
+		if out, status := n1.command("lead", "voters", "n1", "n2", "n3", "--new"); status != 0 {
+			return errors.New(out)
+		}
+		return nil
+	})
 	for _, a := range agents[1:3] {
 		if err := a.stop(); err != nil {
 			t.Fatal(err)
