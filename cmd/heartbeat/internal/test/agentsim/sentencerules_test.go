@@ -103,7 +103,8 @@ func ran(c claim, _, h *host, when span) bool {
 
 // wasSilent also holds if the witnesses were cut off from a process whose host refused this one's probes.
 func wasSilent(c claim, by, h *host, when span) bool {
-	hostWasSilent := c.was(off|starved, h, when) || c.moved(h)
+	stallUnseen := c.was(stopped, h, when) && c.linkWas(noTCP, by, h, when) // only a connection shows that the host is up
+	hostWasSilent := c.was(off|starved, h, when) || c.moved(h) || stallUnseen
 	cutOff := func(from *host) bool { return c.linkWas(unreliable, from, h, when) }
 	outvoted := c.was(noProcess, h, when) && slices.ContainsFunc(c.hosts, cutOff)
 	return hostWasSilent || c.was(starved, by, when) || cutOff(by) || outvoted
