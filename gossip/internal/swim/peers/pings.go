@@ -16,7 +16,7 @@ type Pings struct {
 	mu     sync.Mutex
 	open   map[uint32]ping // guarded by mu; by sequence number; at most MaxPings of memberlist's
 	asking int             // guarded by mu; how many of them are questions
-	asked  uint32          // guarded by mu; questions so far
+	asked  uint32          // guarded by mu; the number of the next question
 	swept  uint32          // guarded by mu; the ping at which old ones were forgotten last
 }
 

@@ -2,6 +2,7 @@ package peers
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"heartbeat/gossip/wire"
@@ -44,4 +45,17 @@ func TestQuestionsBesideTheEnginesPings(t *testing.T) {
 	if left := len(table.open) - len(table.Open(time.Hour)); left != 0 || table.asking != 0 {
 		t.Errorf("%d questions are left, %d are counted", left, table.asking)
 	}
+}
+
+func TestAckForAnEarlierProcessAnswersNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var earlier, current Pings
+		old, _ := earlier.BeginQuestions(8)
+		time.Sleep(time.Second)
+		_, answers := current.BeginQuestions(8)
+		current.Answered(wire.Seen{Kind: wire.Ack, SeqNo: wire.OwnPings | old})
+		if len(answers) > 0 {
+			t.Error("the ack counts as an answer")
+		}
+	})
 }

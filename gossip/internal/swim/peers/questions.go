@@ -4,6 +4,7 @@ package peers
 
 import (
 	"net/netip"
+	"time"
 
 	"heartbeat/gossip/wire"
 )
@@ -41,7 +42,7 @@ func (t *Pings) BeginQuestions(count int) (first uint32, answers <-chan Answer) 
 	c := make(chan Answer, count)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	first = t.asked
+	first = t.nextLocked()
 	for i := range count {
 		t.expectLocked(question{i, c})
 	}
@@ -53,8 +54,18 @@ func (t *Pings) BeginQuestions(count int) (first uint32, answers <-chan Answer) 
 func (t *Pings) Expect(index int, answers chan<- Answer) uint32 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	seqNo := t.nextLocked()
 	t.expectLocked(question{index, answers})
-	return t.asked - 1
+	return seqNo
+}
+
+// nextLocked starts the numbers from the clock. A member that resumes from a pause acks the pings of this node's last
+// process, and those acks must not pass for the answers of other members.
+func (t *Pings) nextLocked() uint32 {
+	if t.asked == 0 {
+		t.asked = uint32(time.Now().UnixMicro())
+	}
+	return t.asked
 }
 
 func (t *Pings) expectLocked(q question) {

@@ -132,7 +132,7 @@ var presentRules = []sentenceRule{
 	says("now-answers", `^now: n\d+ answers (?:probes|by TCP|other members)`, probed(ran)),
 	says("now-stopped", `^now: .* is up and refuses packets`, func(c claim) bool {
 		justDied := c.about[0].agent == nil && c.about[0].on // the timeline may not have it yet
-		return justDied || probed(refused)(c)
+		return justDied || probed(refused)(c) || c.moved(c.about[0]) // it refuses packets for its former address
 	}),
 	says("now-stalled", `^now: .* accepts connections, but nothing replies`, probed(gotNoReply)),
 	says("now-silent", `^now: .* is silent`, probed(wasSilent)),
