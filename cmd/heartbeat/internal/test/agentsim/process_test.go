@@ -35,6 +35,7 @@ type process struct {
 	node           *gossip.Node // nil until it serves
 	synchronized   func() bool
 	stopping, dead bool
+	closing        bool    // its ports are closed, and it may wait seconds for a stream before it exits
 	lastReady      float64 // when it was last synchronized
 	lastAlone      float64 // when it last knew no other member
 	pausedAt       float64 // when its latest pause began

@@ -40,7 +40,7 @@ var causeRules = []sentenceRule{
 		return seen(stalled)(c)
 	}),
 	says("accepted", `hosts? (accept(?:s|ed)?) connections`, seen(gotNoReply)),
-	says("silent", `(answer(?:s|ed)?) no probe`, seen(wasSilent)),
+	says("silent", `^(?:why|status|step|log|incident): .*?(answer(?:s|ed)?) no probe`, seen(wasSilent)),
 	says("running", `it (runs|was running), but`, seen(ran)),
 	says("still-sent", `packets still (arrived) after`, seen(ran)),
 	says("can-send", `^status: .*which (can) still send`, seen(ran)),
@@ -62,6 +62,7 @@ var causeRules = []sentenceRule{
 	says("not-seen", `^why: .*has not been seen since n\d+ restarted`, func(c claim) bool {
 		h, when := c.about[0], span{c.teller.lastStart, c.at}
 		couldNotJoin := c.linkWas(noTCP, c.teller, h, when) || c.at < c.teller.lastStart+5*c.slowness()
+		couldNotJoin = couldNotJoin || c.option(noRejoin) && c.missedByAny(c.hosts[0], when) // it tries only its seeds
 		return c.teller.lastStart > firstFault && (couldNotJoin || c.missedByAny(h, when))
 	}),
 	says("forced-out", `an operator.* force[sd]`, func(c claim) bool { return c.about[0].absent }),
@@ -131,11 +132,14 @@ func seen(observed observation) func(claim) bool {
 var presentRules = []sentenceRule{
 	says("now-answers", `^now: n\d+ answers (?:probes|by TCP|other members)`, probed(ran)),
 	says("now-stopped", `^now: .* is up and refuses packets`, func(c claim) bool {
-		justDied := c.about[0].agent == nil && c.about[0].on // the timeline may not have it yet
+		justDied := c.about[0].agent == nil && c.about[0].on         // the timeline may not have it yet
 		return justDied || probed(refused)(c) || c.moved(c.about[0]) // it refuses packets for its former address
 	}),
 	says("now-stalled", `^now: .* accepts connections, but nothing replies`, probed(gotNoReply)),
 	says("now-silent", `^now: .* is silent`, probed(wasSilent)),
+	says("now-unanswered", `^now: .* answers no probe`, func(c claim) bool {
+		return c.troubled(c.teller, c.about[0], c.last(2)) || c.moved(c.about[0])
+	}),
 	says("now-sends", `^now: .*packet (?:from it )?arrived \S+ ago`, func(c claim) bool {
 		return ran(c, nil, c.about[0], c.orWhileQueued(c.dated(1)))
 	}),

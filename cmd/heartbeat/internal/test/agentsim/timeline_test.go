@@ -64,8 +64,8 @@ func (t timeline) record(w *world) {
 		started := recent(h.lastStart) // a restart can be over between two samples
 		note(starting, h, nil, started)
 		note(leaving, h, nil, h.lastStop > 0 && recent(h.lastStop))
-		note(noProcess, h, nil, started || h.agent == nil || h.agent.node == nil)
-		note(refusing, h, nil, started || (h.on && h.agent == nil))
+		note(noProcess, h, nil, started || h.agent == nil || h.agent.node == nil || h.agent.closing)
+		note(refusing, h, nil, started || (h.on && (h.agent == nil || h.agent.closing)))
 		note(off, h, nil, !h.on || h.asleep)
 		note(stopped, h, nil, h.paused())
 		note(starved, h, nil, h.slowCPU > 0 || h.cpuShare > 0)
