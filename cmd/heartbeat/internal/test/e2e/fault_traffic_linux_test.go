@@ -152,10 +152,10 @@ func (r route) connect(t *testing.T, offset uint16) (f flow) {
 	}
 	dial := netip.AddrPortFrom(r.dial.Addr(), r.dial.Port()+offset).String()
 	listen := netip.AddrPortFrom(r.listen.Addr(), r.listen.Port()+offset)
-	var first *net.UDPConn
+	var first net.PacketConn
 	var listener *net.TCPListener
 	in(r.server, func() (err error) {
-		if first, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(listen)); err == nil {
+		if first, err = (&net.ListenConfig{Control: reusePort}).ListenPacket(t.Context(), "udp", listen.String()); err == nil {
 			listener, err = net.ListenTCP("tcp", net.TCPAddrFromAddrPort(listen))
 		}
 		return err
@@ -172,17 +172,25 @@ func (r route) connect(t *testing.T, offset uint16) (f flow) {
 	in(r.server, func() error {
 		deadline := time.Now().Add(10 * time.Second)
 		_, _ = first.SetDeadline(deadline), listener.SetDeadline(deadline)
-		_, client, err := first.ReadFromUDP(make([]byte, 1))
+		_, client, err := first.ReadFrom(make([]byte, 1))
 		if err = errors.Join(err, first.Close()); err != nil {
 			return err
 		}
-		if f.udp.to, err = net.DialUDP("udp", net.UDPAddrFromAddrPort(listen), client); err != nil {
+		dialer := net.Dialer{LocalAddr: net.UDPAddrFromAddrPort(listen), Control: reusePort}
+		if f.udp.to, err = dialer.Dial("udp", client.String()); err != nil {
 			return err
 		}
 		f.tcp.to, err = listener.Accept()
 		return err
 	})
 	return f
+}
+
+// reusePort lets a socket take the port of a closed one, which a child of a parallel test holds until its exec.
+func reusePort(_, _ string, raw syscall.RawConn) error {
+	var failed error
+	err := raw.Control(func(fd uintptr) { failed = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1) })
+	return errors.Join(err, failed)
 }
 
 // ends are the sender's and the receiver's socket.
