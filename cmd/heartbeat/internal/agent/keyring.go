@@ -79,6 +79,11 @@ func newKeyError(s *config.Settings, err error) error {
 func checkKeyring(ctx context.Context, s *config.Settings) error {
 	ring, err := loadKeyring(ctx, s)
 	generates := ring == nil && err == nil && s.OwnKeyring
+	if generates {
+		if _, err := futureKeyring(s); err != nil {
+			return s.Blame("encryption.keyring", err)
+		}
+	}
 	if !generates || s.DataDir != "" {
 		return err
 	}

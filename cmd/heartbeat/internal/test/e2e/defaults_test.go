@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 )
 
@@ -206,4 +208,18 @@ func TestConfigCheckKnowsThatTheKeyCannotBeSaved(t *testing.T) {
 		t.Errorf("config check exits with %d: %s", status, errs)
 	}
 	wantIn(t, a.fails(), "cannot save a new key")
+}
+
+func TestConfigCheckReadsTheKeyThatANewAgentWouldCopy(t *testing.T) {
+	t.Parallel()
+	shared := sharedKeyring(t)
+	file := filepath.Join(t.TempDir(), "agent.yaml")
+	if err := errors.Join(os.WriteFile(shared, []byte("["), 0o600), os.WriteFile(file, []byte("node: {name: n1}\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	out, errs, status := heartbeat(t, []string{"XDG_STATE_HOME=" + envtest.StateHome(t)}, "config", "check", file)
+	if status == 0 {
+		t.Errorf("the check passes: %s", out)
+	}
+	wantIn(t, out+errs, shared)
 }
