@@ -1,6 +1,7 @@
 package virtual
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -168,4 +169,36 @@ func TestFirewallOfOneHostIsOneProblem(t *testing.T) {
 			t.Errorf("the problems are %q", rows)
 		}
 	})
+}
+
+func TestCommandsDoNotWaitForAFailedMember(t *testing.T) {
+	for _, c := range []struct {
+		kill, state string
+		probe       time.Duration
+	}{
+		{"n5", "stopped", 2 * time.Second}, // the tests of the running members take most of that,
+		{"{nodes: n5, machine: true}", "unreachable", 3 * time.Second},
+	} {
+		runTimeline(t, "{at: 0s, kill: "+c.kill+"}", func(r linkRun) {
+			time.Sleep(40 * time.Second)
+			for _, request := range []struct {
+				method, path string
+				within       time.Duration
+			}{
+				{http.MethodGet, "/v1/links", time.Second},
+				{http.MethodGet, "/v1/measurements", time.Second},
+				{http.MethodPost, "/v1/links/probe", c.probe},
+			} {
+				var body json.RawMessage
+				began := time.Now()
+				err := r.nodes[0].ask(r.ctx, request.method, request.path, nil, &body)
+				if took := time.Since(began); err != nil || took > request.within || !strings.Contains(string(body), `"n5"`) {
+					t.Errorf("kill: %s: %s took %v: %v: %s", c.kill, request.path, took, err, body)
+				}
+			}
+			if links, _ := r.links(0, true); !strings.Contains(rows(links), c.state) {
+				t.Errorf("kill: %s: the rows are:\n%s", c.kill, rows(links))
+			}
+		})
+	}
 }

@@ -99,7 +99,7 @@ func (m *Monitor) examinationOf(member membership.Member) *examination {
 	e := &examination{done: make(chan struct{})}
 	started := m.host.Go(func(ctx context.Context) {
 		defer close(e.done)
-		e.result = m.examine(ctx, member)
+		e.result = m.examine(ctx, member, examineLimit-examineTime)
 		e.result.At = time.Now()
 	})
 	if !started {
@@ -112,8 +112,9 @@ func (m *Monitor) examinationOf(member membership.Member) *examination {
 	return e
 }
 
-func (m *Monitor) examine(parent context.Context, member membership.Member) Examination {
-	paying, paid := context.WithTimeout(parent, examineLimit-examineTime)
+// examine says nothing unless the budget allows it within that time.
+func (m *Monitor) examine(parent context.Context, member membership.Member, payWithin time.Duration) Examination {
+	paying, paid := context.WithTimeout(parent, payWithin)
 	defer paid()
 	if !m.host.PaceRequested(paying, examinePings+examineRelays+budget.DialCost) {
 		return Examination{}

@@ -72,7 +72,7 @@ type poll struct {
 }
 
 // collect sends a request to every member that has not left. Failed members are asked too, because they may be running
-// behind a broken link.
+// behind a broken link, but they get time for only two requests unless they have shown a sign of life.
 func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map[string]response) {
 	var members []membership.Member
 	for member := range m.host.View().All() {
@@ -111,7 +111,13 @@ func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map
 			}
 			for _, member := range members {
 				r := responses[member.Name]
-				if r.Busy && time.Since(started) < busyTimeout || !r.Response && time.Since(started) < timeout {
+				limit := timeout
+				if r.Busy {
+					limit = busyTimeout
+				} else if m.seemsGone(member) {
+					limit = min(timeout, m.cfg.ProbeTimeout*3/2)
+				}
+				if (r.Busy || !r.Response) && time.Since(started) < limit {
 					pending = append(pending, member.Name)
 				}
 			}
@@ -121,7 +127,8 @@ func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map
 			return pending, len(pending) == 0 || enough
 		},
 		Send: func(round query.Round, member string) {
-			rests := responses[member].Busy && round.Number%busyRounds != 0
+			awaited := p.kind == typeProbe && len(members) <= maxFanOut // a reader waits, and the requests are few
+			rests := responses[member].Busy && round.Number%busyRounds != 0 && !awaited
 			if member != m.host.Name() && !rests {
 				m.requests.Add(1)
 				m.send(member, request(round, member))
