@@ -47,9 +47,10 @@ type pastSuspicion struct {
 	failed    bool
 }
 
-// witnessed needs two witnesses, because one may be at the other end of a cut link.
-func (s pastSuspicion) witnessed() bool {
-	return slices.ContainsFunc(s.witnesses, func(name string) bool { return name != s.witnesses[0] })
+// witnessed needs two witnesses if that many probe, because one may be at the other end of a cut link.
+func (c *Core) witnessed(s pastSuspicion) bool {
+	distinct := len(slices.Compact(slices.Sorted(slices.Values(s.witnesses))))
+	return c.cfg.Verdicts != nil && distinct >= min(2, c.cfg.Verdicts.Witnesses)
 }
 
 // interruptions has the times of a member's interruptions, by kind. A pause or a crash can be an outage too.
@@ -121,10 +122,10 @@ func (c *Core) ownOutages(past map[string]map[uint32]pastSuspicion) map[string][
 	for member, suspicions := range past {
 		var times []time.Duration
 		for _, s := range suspicions {
-			if s.witnessed() {
+			if c.witnessed(s) {
 				times = append(times, s.since)
 			}
-			if s.witnessed() && s.failed {
+			if c.witnessed(s) && s.failed {
 				verdicts[member]++
 			}
 		}

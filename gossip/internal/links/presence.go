@@ -156,7 +156,7 @@ func (m *Monitor) examine(parent context.Context, member membership.Member, payW
 	refused := byTCP.Refused || m.host.Refused(member, began)
 	sends := !e.LastHeard.IsZero() && m.heardLately(member)
 	// A firewall can refuse packets for an agent that runs. But an agent that leaves goes on sending until it exits.
-	runs := sends && member.State != membership.Left
+	runs := sends && (member.State != membership.Left || member.ForcedOut)
 	switch {
 	case byUDP:
 		e.Presence = Answers

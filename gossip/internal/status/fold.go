@@ -105,9 +105,13 @@ func summarize(kind []Finding, total int, self string) Finding {
 	}
 	maps.Copy(args, f.Args)
 	f.Args = args
+	more := "more of this kind"
+	if slices.ContainsFunc(kind, func(other Finding) bool { return other.namedFault() != f.namedFault() }) {
+		more = "more faulty links, of several kinds"
+	}
 	if s, ok := summaries[f.Code]; ok {
 		f.Message, f.Command = fmt.Sprintf(s.message, total, firstOf(subjects, total)), cmp.Or(s.command, f.Command)
-	} else if f.Message += fmt.Sprintf("; %d more of this kind", total-1); len(subjects) > 1 {
+	} else if f.Message += fmt.Sprintf("; %d %s", total-1, more); len(subjects) > 1 {
 		f.Message += ": " + firstOf(subjects[1:], total-1)
 	}
 	return f

@@ -3,7 +3,10 @@ package status
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+
+	"heartbeat/gossip/internal/component"
 	"testing/synctest"
 )
 
@@ -64,4 +67,15 @@ func TestEveryKindKeepsALineInAFullList(t *testing.T) {
 			t.Errorf("%d findings with %d codes, want %d with %d", len(findings), len(codes), maxFindings+1, kinds+1)
 		}
 	})
+}
+
+func TestFoldingCallsNoCutLinkAFirewall(t *testing.T) {
+	var findings []Finding
+	for i := range maxOfKind + 1 {
+		args := map[string]string{"member": fmt.Sprint("m", i), "state": []string{"tcp-blocked", "broken"}[min(i, 1)]}
+		findings = append(findings, classify(component.Problem{Code: "link_broken", Args: args}, "n1"))
+	}
+	if folded := fold(findings, nil, "n1"); len(folded) != 1 || !strings.Contains(folded[0].Message, "10 more faulty links, of several kinds") {
+		t.Errorf("got %+v", folded)
+	}
 }

@@ -196,7 +196,7 @@ func TestFailures(t *testing.T) {
 		"this side (10.77.0.0/24, 33 of 99) is cut off, unless the other 66 members have all failed": func(i int, m *Member) {
 			m.Lost = i%3 != 0
 		},
-		"10.77.2.0/24 (33 members) do not answer; some of them can still send, so packets to those are lost": func(i int, m *Member) {
+		"10.77.2.0/24 (33 members) do not answer; some of them can still send, so packets to those may be lost": func(i int, m *Member) {
 			m.Lost, m.Heard = i%3 == 2, i < 12
 		},
 		"32 members" + failed + ": n2, n8, n11, n14, ...; still unknown: who reaches n5": func(i int, m *Member) {

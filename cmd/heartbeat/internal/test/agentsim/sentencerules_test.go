@@ -224,7 +224,9 @@ var linkRules = []sentenceRule{
 	says("link-tcp", `^status: TCP .* is blocked`, onEachLink(noTCP, 30)),
 	says("link-mtu", `^status: large packets`, onEachLink(narrowed, 30)),
 	says("link-slow", `^status: (?:round trips|the link to \S+ is slow)`, onEachLink(delayed, 60)),
-	says("link-lossy", `^status: (?:about .* are lost|.* loses about|the link to \S+ is lossy)`, onEachLink(lossy, 60)),
+	says("link-lossy", `^status: (?:about .* are lost|.* loses about|the link to \S+ is lossy)`, func(c claim) bool {
+		return onEachLink(lossy, 60)(c) || onEachLink(noUDP, 15)(c) // several brief cuts during one test are loss
+	}),
 	says("tcp-works", `^status: .*TCP works`, func(c claim) bool { return !c.lasts(noTCP, 15) }),
 	says("udp-works", `^status: .*(?:UDP works|small ones pass)`, func(c claim) bool { return !c.lasts(noUDP, 15) }),
 	says("relay", `^status: .*reach(?:es)? both`, func(c claim) bool {
