@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/live"
 	"heartbeat/simulator/sidecar"
@@ -79,7 +80,7 @@ func (m *member) answer(ctx context.Context, agent sidecar.Agent) error {
 		if err == nil || !passing(err) {
 			return err
 		}
-		if err := live.Sleep(ctx, retry); err != nil {
+		if err := wait.Sleep(ctx, retry); err != nil {
 			return err
 		}
 		if agent, err = m.sidecar.Agent(ctx); err != nil {
@@ -110,7 +111,7 @@ func (c *cluster) Ended(ctx context.Context, i int) (time.Time, error) {
 		case m.hasEnded(agent) && agent.Ended != nil:
 			return *agent.Ended, nil
 		}
-		if err := live.Sleep(ctx, retry); err != nil {
+		if err := wait.Sleep(ctx, retry); err != nil {
 			return time.Time{}, err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/engine"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/live"
 	"heartbeat/simulator/scenario"
@@ -270,7 +271,7 @@ func (n *node) persist(ctx context.Context, ask func() error) error {
 		case ctx.Err() == nil:
 			return fmt.Errorf("the fault agent of %s: %w", n.name, err)
 		}
-		_ = live.Sleep(ctx, retry)
+		_ = wait.Sleep(ctx, retry)
 	}
 	return fmt.Errorf("%s did not start: %w", n.name, why)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/simulator/engine"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/scenario"
 )
 
@@ -233,14 +234,6 @@ func (p *play) measureClocks(ctx context.Context) error {
 	})
 }
 
-// Sleep waits, or returns why ctx ended.
-func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+func sleepUntil(ctx context.Context, moment time.Time) error {
+	return wait.Sleep(ctx, time.Until(moment))
 }
-
-func sleepUntil(ctx context.Context, moment time.Time) error { return Sleep(ctx, time.Until(moment)) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/live"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/testtier"
@@ -97,7 +98,7 @@ func TestLinksOnRealKernels(t *testing.T) {
 				if links.Probed && attempt == 3 || time.Since(began) > 3*time.Minute {
 					t.Fatalf("got %q (%s), want %q", got, links.Summary, want)
 				}
-				_ = live.Sleep(t.Context(), time.Second)
+				_ = wait.Sleep(t.Context(), time.Second)
 			}
 		})
 	}

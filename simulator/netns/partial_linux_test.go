@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/live"
 	"heartbeat/simulator/testtier"
 )
@@ -43,7 +44,7 @@ func TestPartialPartitionsOnRealAgents(t *testing.T) {
 			}
 			cluster := playInBackground(t, all.engine, sc, plan)
 			// A verdict on a silent host takes about 6 s, so the views are watched for at least twice as long.
-			for began := time.Now(); ; _ = live.Sleep(t.Context(), 250*time.Millisecond) {
+			for began := time.Now(); ; _ = wait.Sleep(t.Context(), 250*time.Millisecond) {
 				relayed := relayedPairs(t, cluster, c.nodes)
 				complete := len(relayed) == 2*len(c.cuts) && slices.Equal(slices.Compact(slices.Clone(relayed)), c.cuts)
 				if complete && time.Since(began) > 12*time.Second {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/live"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/testtier"
 )
 
@@ -31,7 +31,7 @@ timeline:
 			t.Fatal(err)
 		}
 	}
-	for began, wasDown := time.Now(), false; ; _ = live.Sleep(t.Context(), 250*time.Millisecond) {
+	for began, wasDown := time.Now(), false; ; _ = wait.Sleep(t.Context(), 250*time.Millisecond) {
 		open, err := cluster.API(0).Sessions(t.Context())
 		for _, replica := range []int{1, 2} {
 			if got, err := cluster.API(replica).PendingReleases(t.Context(), 1); err != nil || len(got.Releases) > 0 {

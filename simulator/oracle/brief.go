@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator/scenario"
 )
 
@@ -21,7 +22,7 @@ func brief(e *scenario.Expectation) string {
 	case e.BriefOutages != nil && e.BriefOutages.Max == 0:
 		return "no node is declared failed for a brief outage"
 	case e.Justified != nil && e.Justified.Max == nil:
-		return "cut-off nodes are declared failed at least " + plural(e.Justified.Min, "time") + " per run"
+		return "cut-off nodes are declared failed at least " + words.Count(e.Justified.Min, "time") + " per run"
 	case e.Misrouted != nil:
 		return "a bad instance of " + e.Misrouted.Service + " is dropped " + limits(0, e.Misrouted.P99, e.Misrouted.Max)
 	case e.Missing != nil:
@@ -60,7 +61,7 @@ func briefReleased(r *scenario.Released) string {
 	case *r.Wrong == 0:
 		return text + "; no wrong release"
 	}
-	return text + "; at most " + plural(*r.Wrong, "wrong release")
+	return text + "; at most " + words.Count(*r.Wrong, "wrong release")
 }
 
 // limits words the bounds of a time, of which 0 is none.

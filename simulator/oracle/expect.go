@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/stats"
 )
@@ -318,7 +319,7 @@ func detected(d *scenario.Detected, runs []RunResult) Outcome {
 func judgeTimes(d *scenario.Detected, values []float64, crashes int, watched Number) Outcome {
 	text, measured, holds := withinBounds(values, []timeBound{{"the median", 0.5, d.P50}, {"the 99th percentile", 0.99, d.P99}, {"the maximum", 1, d.Max}})
 	text = strings.ReplaceAll(text, never.String(), "more than "+watched.String())
-	text += fmt.Sprintf("; based on %s from %s", plural(len(values), "sample"), plural(crashes, "crash"))
+	text += fmt.Sprintf("; based on %s from %s", words.Count(len(values), "sample"), words.Count(crashes, "crash"))
 	if missing := len(values) - finite(values); missing > 0 {
 		text += fmt.Sprintf(", %d undetected", missing)
 	}
@@ -348,7 +349,7 @@ func timesWithin(p99, most time.Duration, runs []RunResult, times func(*RunResul
 	}
 	slices.Sort(values)
 	text, measured, holds := withinBounds(values, []timeBound{{"the 99th percentile", 0.99, p99}, {"the maximum", 1, most}})
-	text += fmt.Sprintf("; based on %s from %s", plural(len(values), "sample"), plural(len(runs), "run"))
+	text += fmt.Sprintf("; based on %s from %s", words.Count(len(values), "sample"), words.Count(len(runs), "run"))
 	return Outcome{Holds: holds, Text: strings.ToUpper(text[:1]) + text[1:] + ".", Measured: measured}
 }
 
@@ -383,16 +384,6 @@ func withinBounds(values []float64, bounds []timeBound) (text, measured string, 
 func finite(sorted []float64) int {
 	i, _ := slices.BinarySearchFunc(sorted, math.Inf(1), cmp.Compare[float64])
 	return i
-}
-
-func plural(n int, thing string) string {
-	switch {
-	case n == 1:
-		return "1 " + thing
-	case strings.HasSuffix(thing, "sh"), strings.HasSuffix(thing, "ss"):
-		return fmt.Sprintf("%d %ses", n, thing)
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
 }
 
 func stateAtEnd(e *scenario.StateAtEnd, runs []RunResult) Outcome {
@@ -436,7 +427,7 @@ func (r *RunResult) notSeen(names map[string]bool, is scenario.State) string {
 			scenario.StateAlive: s.Alive, scenario.StateSuspect: s.Suspect, scenario.StateFailed: s.Failed, scenario.StateLeft: s.Left,
 		}[is]
 		if as != all {
-			return fmt.Sprintf("%d of %s saw %s as %s", as, plural(all, "node"), name, is)
+			return fmt.Sprintf("%d of %s saw %s as %s", as, words.Count(all, "node"), name, is)
 		}
 	}
 	return ""

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/stats"
 )
@@ -206,7 +207,7 @@ func releasedWithin(e *scenario.Released, runs []RunResult) Outcome {
 			seeds = append(seeds, runs[i].Seed)
 		}
 	}
-	text := fmt.Sprintf("of %s in %s", plural(all.Lost, "session"), plural(len(runs), "run"))
+	text := fmt.Sprintf("of %s in %s", words.Count(all.Lost, "session"), words.Count(len(runs), "run"))
 	if all.Never == all.Lost {
 		return Outcome{Text: "None " + text + " was released.", Seeds: seeds}
 	}
@@ -228,7 +229,7 @@ func releasedWithin(e *scenario.Released, runs []RunResult) Outcome {
 		text += fmt.Sprintf("; %d releases were of connected clients", all.Wrong)
 	}
 	if all.Unavoidable > 0 {
-		text += "; not counted: " + plural(all.Unavoidable, "unavoidable release") + " of connected clients"
+		text += "; not counted: " + words.Count(all.Unavoidable, "unavoidable release") + " of connected clients"
 	}
 	return Outcome{Holds: len(seeds) == 0, Text: text + ofRuns(len(seeds), len(runs)) + ".", Seeds: seeds}
 }

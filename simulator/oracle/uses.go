@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/stats"
 )
@@ -211,7 +212,7 @@ func grown(e *scenario.Growth, runs []RunResult) Outcome {
 	for _, g := range Growth(runs) {
 		parts = append(parts, fmt.Sprintf("%s %s (%s)", g.Name, g.by(), g.Node))
 	}
-	text := fmt.Sprintf("Largest growth among %s that never restarted: %s", plural(followed, "process"), strings.Join(parts, "; "))
+	text := fmt.Sprintf("Largest growth among %s that never restarted: %s", words.Count(followed, "process"), strings.Join(parts, "; "))
 	return Outcome{Holds: len(seeds) == 0, Text: text + ofRuns(len(seeds), len(runs)) + ".", Seeds: seeds}
 }
 

@@ -30,7 +30,7 @@ func Explain(w io.Writer, s *Scenario) error {
 	for _, i := range steps {
 		fmt.Fprintf(&b, "%s\n", s.DescribeStep(i))
 	}
-	fmt.Fprintf(&b, "at %s: the run ends\n", formatDuration(s.End()))
+	fmt.Fprintf(&b, "at %s: the run ends\n", words.Duration(s.End()))
 	s.explainExpect(&b)
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("write the explanation of %s: %w", s.Name, err)
@@ -61,7 +61,7 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 	}
 	start := "at once"
 	if c.Join.Within > 0 {
-		start = "within " + formatDuration(c.Join.Within)
+		start = "within " + words.Duration(c.Join.Within)
 	}
 	switch {
 	case c.Join.Converged && !c.HasLibrary():
@@ -75,7 +75,7 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 	default:
 		fmt.Fprintf(b, "n1 to n%d start first; the others start %s and join through them.\n", c.Join.Seeds, start)
 	}
-	fmt.Fprintf(b, "The run is aborted if the cluster has not formed %s after the first start.\n", formatDuration(c.Join.Timeout))
+	fmt.Fprintf(b, "The run is aborted if the cluster has not formed %s after the first start.\n", words.Duration(c.Join.Timeout))
 	fmt.Fprintf(b, "Every link: %s.\n", s.baseWords())
 	s.explainZones(b)
 	s.explainCapacity(b)
@@ -88,7 +88,7 @@ func (s *Scenario) explainCluster(b *strings.Builder) {
 	if c.Leads.given() {
 		held = " and each lead has a leader"
 	}
-	fmt.Fprintf(b, "\nTime 0 is %s after every node lists every other as alive%s:\n", formatDuration(c.Warmup), held)
+	fmt.Fprintf(b, "\nTime 0 is %s after every node lists every other as alive%s:\n", words.Duration(c.Warmup), held)
 }
 
 // baseWords says what every link is like.
@@ -96,9 +96,9 @@ func (s *Scenario) baseWords() string {
 	n := &s.Network
 	parts := []string{"instant"}
 	if n.Latency > 0 {
-		parts[0] = formatDuration(n.Latency)
+		parts[0] = words.Duration(n.Latency)
 		if n.Jitter > 0 {
-			parts[0] += " ± " + formatDuration(n.Jitter)
+			parts[0] += " ± " + words.Duration(n.Jitter)
 		}
 		parts[0] += " each way"
 	}
@@ -107,7 +107,7 @@ func (s *Scenario) baseWords() string {
 		parts = slices.Insert(parts, 1, "lossless")
 	}
 	if n.Proxy > 0 {
-		parts = append(parts, "behind a proxy that accepts every connection and gives up after "+formatDuration(n.Proxy))
+		parts = append(parts, "behind a proxy that accepts every connection and gives up after "+words.Duration(n.Proxy))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -133,19 +133,19 @@ func harm(loss, duplicate, reorder Fraction, rate Rate) []string {
 // DescribeStep says in words what one step of the timeline does, and when.
 func (s *Scenario) DescribeStep(step int) string {
 	st := &s.Timeline[step]
-	when := "at " + formatDuration(st.At)
+	when := "at " + words.Duration(st.At)
 	if st.Times > 1 {
 		last := st.At + time.Duration(st.Times-1)*st.Every
-		when += fmt.Sprintf(" and then every %s, %d times in total, the last at %s", formatDuration(st.Every), st.Times, formatDuration(last))
+		when += fmt.Sprintf(" and then every %s, %d times in total, the last at %s", words.Duration(st.Every), st.Times, words.Duration(last))
 	}
 	if st.For > 0 {
 		if st.Times > 1 {
 			when += ", each time"
 		}
-		when += " for " + formatDuration(st.For)
+		when += " for " + words.Duration(st.For)
 	}
 	if st.Flap != nil {
-		when += fmt.Sprintf(", alternating %s on and %s off", formatDuration(st.Flap.Down), formatDuration(st.Flap.Up))
+		when += fmt.Sprintf(", alternating %s on and %s off", words.Duration(st.Flap.Down), words.Duration(st.Flap.Up))
 	}
 	return when + ": " + s.describeFault(st)
 }
@@ -199,14 +199,14 @@ func describeRestart(r *Restart, n int) string {
 	if r.Graceful {
 		who, verb = subject(r.Nodes, n, "leaves gracefully and starts", "leave gracefully and start")
 	}
-	return fmt.Sprintf("%s %s again %s later%s", who, verb, formatDuration(r.Down), staggerWords(r.Stagger))
+	return fmt.Sprintf("%s %s again %s later%s", who, verb, words.Duration(r.Down), staggerWords(r.Stagger))
 }
 
 func staggerWords(stagger time.Duration) string {
 	if stagger == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", one node at a time, %s apart", formatDuration(stagger))
+	return fmt.Sprintf(", one node at a time, %s apart", words.Duration(stagger))
 }
 
 // onlyWords says which protocol a fault strikes, and what that means when it strikes all of it.
@@ -320,9 +320,9 @@ func describeLink(l *LinkFault, n int) string {
 	if !cut {
 		parts := harm(l.Loss, l.Duplicate, l.Reorder, l.Rate)
 		if l.Delay > 0 || l.Jitter > 0 {
-			delay := formatDuration(l.Delay) + " extra delay"
+			delay := words.Duration(l.Delay) + " extra delay"
 			if l.Jitter > 0 {
-				delay += ", ± " + formatDuration(l.Jitter)
+				delay += ", ± " + words.Duration(l.Jitter)
 			}
 			parts = append(parts, delay)
 		}

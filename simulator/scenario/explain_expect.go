@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 func (s *Scenario) explainExpect(b *strings.Builder) {
@@ -29,9 +31,9 @@ func (e *Expectation) String() string {
 	case e.Detected != nil:
 		return e.Detected.String()
 	case e.Joined != nil:
-		return fmt.Sprintf("every node lists every other as alive within %s of the first start", formatDuration(e.Joined.Within))
+		return fmt.Sprintf("every node lists every other as alive within %s of the first start", words.Duration(e.Joined.Within))
 	case e.Converged != nil:
-		return fmt.Sprintf("every running node's view is correct within %s after the last step ends", formatDuration(e.Converged.Within))
+		return fmt.Sprintf("every running node's view is correct within %s after the last step ends", words.Duration(e.Converged.Within))
 	case e.StateAtEnd != nil:
 		who := e.StateAtEnd.Nodes.String()
 		if e.StateAtEnd.Nodes.Pick == PickAll {
@@ -78,10 +80,10 @@ func (r *Routing) words(what string) string {
 func boundWords(p99, most time.Duration) string {
 	var bounds []string
 	if p99 > 0 {
-		bounds = append(bounds, "99th percentile at most "+formatDuration(p99))
+		bounds = append(bounds, "99th percentile at most "+words.Duration(p99))
 	}
 	if most > 0 {
-		bounds = append(bounds, "maximum at most "+formatDuration(most))
+		bounds = append(bounds, "maximum at most "+words.Duration(most))
 	}
 	return strings.Join(bounds, ", ")
 }
@@ -143,7 +145,7 @@ func (d *Detected) String() string {
 		bound time.Duration
 	}{{"median", d.P50}, {"99th percentile", d.P99}, {"maximum", d.Max}} {
 		if b.bound > 0 {
-			bounds = append(bounds, fmt.Sprintf("%s at most %s", b.name, formatDuration(b.bound)))
+			bounds = append(bounds, fmt.Sprintf("%s at most %s", b.name, words.Duration(b.bound)))
 		}
 	}
 	return fmt.Sprintf("%s is declared failed by %s; time from the kill: %s", who, by, strings.Join(bounds, ", "))

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // unknownFault stands in for a new fault's missing name or description, which TestEveryPlaceHasEveryFault reports.
@@ -16,13 +18,13 @@ func (s *Scenario) FaultName(step int) string {
 	st := &s.Timeline[step]
 	name := s.faultName(st)
 	if st.lasting() {
-		name += " for " + formatDuration(st.For)
+		name += " for " + words.Duration(st.For)
 	}
 	if f := st.Flap; f != nil {
-		name += fmt.Sprintf(" (%s on, %s off)", formatDuration(f.Down), formatDuration(f.Up))
+		name += fmt.Sprintf(" (%s on, %s off)", words.Duration(f.Down), words.Duration(f.Up))
 	}
 	if _, stagger, _, _ := st.change(); stagger > 0 {
-		name += ", " + formatDuration(stagger) + " apart"
+		name += ", " + words.Duration(stagger) + " apart"
 	}
 	return name
 }

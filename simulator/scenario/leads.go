@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // Leads says who decides about which leads, and who wants them.
@@ -54,7 +56,7 @@ func (l *Leads) resolve(n int) (voters []int, candidates map[string][]int, lease
 // explain says who wants what, and who votes.
 func (l *Leads) explain(b *strings.Builder) {
 	for _, name := range slices.Sorted(maps.Keys(l.Candidates)) {
-		fmt.Fprintf(b, "Leader election for %s: candidates %s; voters %s; lease %s.\n", name, l.Candidates[name], l.Voters, formatDuration(l.Lease))
+		fmt.Fprintf(b, "Leader election for %s: candidates %s; voters %s; lease %s.\n", name, l.Candidates[name], l.Voters, words.Duration(l.Lease))
 	}
 }
 

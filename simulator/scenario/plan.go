@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // Plan is a scenario made concrete for one seed: who does what, and when. It is read-only once made.
@@ -78,7 +80,7 @@ func (v Verb) String() string {
 }
 
 // String writes the action on one line.
-func (a Action) String() string { return formatDuration(a.At) + " " + a.What() }
+func (a Action) String() string { return words.Duration(a.At) + " " + a.What() }
 
 // What writes the action without its moment.
 func (a Action) What() string {

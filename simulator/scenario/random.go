@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // Random says what [GenerateRandom] makes.
@@ -66,11 +68,11 @@ func GenerateRandom(r Random) ([]byte, error) {
 	g.timeline()
 	var b strings.Builder
 	fmt.Fprintf(&b, "version: 1\nname: random-%d\n", r.Seed)
-	fmt.Fprintf(&b, "description: %q\n", fmt.Sprintf("Random faults for %s, from the seed %d; never stopped: %s.", formatDuration(r.Duration), r.Seed, nodeList(spared)))
+	fmt.Fprintf(&b, "description: %q\n", fmt.Sprintf("Random faults for %s, from the seed %d; never stopped: %s.", words.Duration(r.Duration), r.Seed, nodeList(spared)))
 	fmt.Fprintf(&b, "cluster: {nodes: %d, join: {seeds: %d}}\n", r.Nodes, min(3, r.Nodes))
-	fmt.Fprintf(&b, "seeds: [%d]\nduration: %s\n", r.Seed, formatDuration(r.Duration))
+	fmt.Fprintf(&b, "seeds: [%d]\nduration: %s\n", r.Seed, words.Duration(r.Duration))
 	fmt.Fprintf(&b, "timeline:\n%s", g.steps.String())
-	fmt.Fprintf(&b, "expect:\n  - {converged: {within: %s}}\n", formatDuration(randomWithin))
+	fmt.Fprintf(&b, "expect:\n  - {converged: {within: %s}}\n", words.Duration(randomWithin))
 	return []byte(b.String()), nil
 }
 
@@ -80,7 +82,7 @@ func (r *Random) check() error {
 		errs = append(errs, fmt.Errorf("cannot use %d nodes: the range is %d to %d", r.Nodes, MinRandomNodes, MaxNodes))
 	}
 	if r.Duration < MinRandomTime || r.Duration > MaxTime {
-		errs = append(errs, fmt.Errorf("cannot use a duration of %s: the range is %s to %s", r.Duration, formatDuration(MinRandomTime), formatDuration(MaxTime)))
+		errs = append(errs, fmt.Errorf("cannot use a duration of %s: the range is %s to %s", r.Duration, words.Duration(MinRandomTime), words.Duration(MaxTime)))
 	}
 	for _, kind := range r.Faults {
 		if !slices.Contains(RandomFaults(), kind) {
@@ -109,7 +111,7 @@ func (g *generated) timeline() {
 	if slices.Contains(g.Faults, networkFaults[0]) {
 		last := min(g.Duration/4, 2*time.Minute).Round(time.Second)
 		end -= last
-		defer func() { g.step(end, "for: %s, partition: {shape: %s}", formatDuration(last), Halves) }()
+		defer func() { g.step(end, "for: %s, partition: {shape: %s}", words.Duration(last), Halves) }()
 	}
 	for at := rest; g.count < maxRandomSteps && g.steps.Len() < maxRandomSize; {
 		length := min(g.between(pace/10, 2*pace), end-at)
@@ -189,15 +191,15 @@ func (g *generated) episode(at, length time.Duration) {
 
 // step adds a step.
 func (g *generated) step(at time.Duration, format string, args ...any) {
-	fmt.Fprintf(&g.steps, "  - {at: %s, %s}\n", formatDuration(at), fmt.Sprintf(format, args...))
+	fmt.Fprintf(&g.steps, "  - {at: %s, %s}\n", words.Duration(at), fmt.Sprintf(format, args...))
 	g.count++
 }
 
 // lasting writes the times of a fault that lasts; some come and go.
 func (g *generated) lasting(length time.Duration) string {
-	text := "for: " + formatDuration(length)
+	text := "for: " + words.Duration(length)
 	if g.chance(0.2) {
-		text += fmt.Sprintf(", flap: {down: %s, up: %s}", formatDuration(g.between(length/10, length/2)), formatDuration(g.between(length/10, length/2)))
+		text += fmt.Sprintf(", flap: {down: %s, up: %s}", words.Duration(g.between(length/10, length/2)), words.Duration(g.between(length/10, length/2)))
 	}
 	return text
 }
@@ -224,7 +226,7 @@ func (g *generated) networkFault(kind string, at, length time.Duration) {
 		worse := fmt.Sprintf("loss: %d%%", 2+g.rand.IntN(49))
 		if g.chance(0.3) {
 			delay := g.between(5*time.Millisecond, 300*time.Millisecond)
-			worse = fmt.Sprintf("%s, delay: %s, jitter: %s", worse, formatDuration(delay), formatDuration(delay/2))
+			worse = fmt.Sprintf("%s, delay: %s, jitter: %s", worse, words.Duration(delay), words.Duration(delay/2))
 		}
 		g.step(at, "%s, link: {from: %s, to: all, both: %v, %s%s}", g.lasting(length), nodeList(g.some(g.anybody(), g.Nodes)), g.chance(0.5), worse, only)
 	}
@@ -236,7 +238,7 @@ func (g *generated) nodeFault(kind string, at, length time.Duration) {
 		g.step(at, "%s, pause: {nodes: %s}", g.lasting(length), nodeList(g.some(g.anybody(), g.minority())))
 	case "stall":
 		g.step(at, "%s, stall: {nodes: %s, late: 100ms..%s}", g.lasting(length), nodeList(g.some(g.anybody(), g.minority())),
-			formatDuration(g.between(200*time.Millisecond, 3*time.Second)))
+			words.Duration(g.between(200*time.Millisecond, 3*time.Second)))
 	case "kill":
 		nodes := nodeList(g.some(g.mortal, g.minority()))
 		g.step(at, "kill: {nodes: %s}", nodes)
@@ -246,6 +248,6 @@ func (g *generated) nodeFault(kind string, at, length time.Duration) {
 		// One after another, so that the last is back when the time is over.
 		stagger := (length / time.Duration(2*len(nodes))).Round(10*time.Millisecond) * time.Duration(min(1, len(nodes)-1))
 		g.step(at, "restart: {nodes: %s, down: %s, stagger: %s, graceful: %v}", nodeList(nodes),
-			formatDuration(length-stagger*time.Duration(len(nodes)-1)), formatDuration(stagger), g.chance(0.5))
+			words.Duration(length-stagger*time.Duration(len(nodes)-1)), words.Duration(stagger), g.chance(0.5))
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // Resolve makes the scenario concrete for one seed. The same scenario and seed always make the same plan, and
@@ -194,7 +196,7 @@ func (r *resolver) changeNode(step int, at time.Duration, verb Verb, node int) b
 			state = "running"
 		}
 		r.idle = append(r.idle, idle{step: step, reason: fmt.Sprintf("would %s %s at %s, when it is already %s",
-			verb, NodeName(node), formatDuration(at), state)})
+			verb, NodeName(node), words.Duration(at), state)})
 		return false
 	}
 	kill := r.s.Timeline[step].Kill

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // Sessions says which sessions clients keep at the nodes. A client stays at its node, and opens its session there again when the node does not know it
@@ -27,7 +29,7 @@ func (s Sessions) resolved() Sessions {
 
 func (s Sessions) explain(b *strings.Builder) {
 	if s = s.resolved(); s.Each > 0 {
-		fmt.Fprintf(b, "Sessions: %d per node, with a keepalive every %s and a TTL of %s.\n", s.Each, formatDuration(s.Beat), formatDuration(s.TTL))
+		fmt.Fprintf(b, "Sessions: %d per node, with a keepalive every %s and a TTL of %s.\n", s.Each, words.Duration(s.Beat), words.Duration(s.TTL))
 	}
 }
 
@@ -51,7 +53,7 @@ func (Releasers) values() []string { return []string{string(ReleasedByOne)} }
 
 // String says in words what must hold.
 func (r *Released) String() string {
-	text := fmt.Sprintf("each session of a failed host is released within %s", formatDuration(r.Within))
+	text := fmt.Sprintf("each session of a failed host is released within %s", words.Duration(r.Within))
 	if r.By == ReleasedByOne {
 		text += ", by exactly one node"
 	}

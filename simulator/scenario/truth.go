@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // Link is what happens to packets on the way from one node to another.
@@ -62,8 +64,8 @@ func (l Link) String() string {
 		parts = append(parts, "cut")
 	}
 	add(l.Loss > 0, "loss", Fraction(l.Loss))
-	add(l.Delay > 0, "delay", formatDuration(l.Delay))
-	add(l.Jitter > 0, "jitter", formatDuration(l.Jitter))
+	add(l.Delay > 0, "delay", words.Duration(l.Delay))
+	add(l.Jitter > 0, "jitter", words.Duration(l.Jitter))
 	add(l.Duplicate > 0, "duplicate", Fraction(l.Duplicate))
 	add(l.Reorder > 0, "reorder", Fraction(l.Reorder))
 	add(l.Rate > 0, "rate", l.Rate)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/usertext"
+	"heartbeat/gossip/usertext/words"
 )
 
 var validName = usertext.Pattern(`^[a-z0-9][a-z0-9-]{0,63}$`)
@@ -76,7 +77,7 @@ func (v *validator) cluster() {
 	}
 	if c.Join.Timeout <= c.Join.Within {
 		v.report("cluster.join.timeout", "is %s: must be longer than the %s over which the nodes start",
-			formatDuration(c.Join.Timeout), formatDuration(c.Join.Within))
+			words.Duration(c.Join.Timeout), words.Duration(c.Join.Within))
 	}
 	if detectors := v.s.check.detectors; len(detectors) > 0 && !slices.Contains(detectors, c.Detector) {
 		v.report("cluster.detector", "%q is not one of %s", c.Detector, oneOf(detectors))
@@ -95,7 +96,7 @@ func (v *validator) network() {
 	n := &v.s.Network
 	v.delay("network.latency", n.Latency)
 	if n.Jitter > n.Latency {
-		v.report("network.jitter", "is %s: must not exceed the latency of %s", formatDuration(n.Jitter), formatDuration(n.Latency))
+		v.report("network.jitter", "is %s: must not exceed the latency of %s", words.Duration(n.Jitter), words.Duration(n.Latency))
 	}
 	if n.Reorder > 0 && n.Latency == 0 {
 		v.report("network.reorder", "has no effect without a latency: packets are reordered by skipping it")
@@ -107,7 +108,7 @@ func (v *validator) network() {
 
 func (v *validator) delay(path string, d time.Duration) {
 	if d > MaxDelay {
-		v.report(path, "is %s: must be at most %s", formatDuration(d), formatDuration(MaxDelay))
+		v.report(path, "is %s: must be at most %s", words.Duration(d), words.Duration(MaxDelay))
 	}
 }
 
@@ -325,6 +326,6 @@ func (v *validator) detected(path string, d *Detected) {
 func (v *validator) convergedInTime(path string, within time.Duration) {
 	if left := v.s.End() - v.s.lastStepEnd(); within > left {
 		v.report(path, "is %s, but the run ends %s after the last step: increase the duration",
-			formatDuration(within), fmt.Sprint(formatDuration(max(0, left))))
+			words.Duration(within), fmt.Sprint(words.Duration(max(0, left))))
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // What nodes themselves allow, and how many leads a scenario may have.
@@ -17,7 +19,7 @@ func (v *validator) leads() {
 	const path = "cluster.leads"
 	l := &v.s.Cluster.Leads
 	if l.Lease < minLease || l.Lease > maxLease {
-		v.report(path+".lease", "is %s: must be from %s to %s", formatDuration(l.Lease), formatDuration(minLease), formatDuration(maxLease))
+		v.report(path+".lease", "is %s: must be from %s to %s", words.Duration(l.Lease), words.Duration(minLease), words.Duration(maxLease))
 	}
 	if !l.given() {
 		_, given := v.pos[path]

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/usertext"
+	"heartbeat/gossip/usertext/words"
 )
 
 const (
@@ -36,14 +37,14 @@ func (v *validator) sessions() {
 		v.report("cluster.sessions.each", "is %d: the setting sessions.max allows %d", s.Each, most)
 	}
 	if given("ttl") && s.TTL < minSessionTTL {
-		v.report("cluster.sessions.ttl", "is %s: must be at least %s", formatDuration(s.TTL), formatDuration(minSessionTTL))
+		v.report("cluster.sessions.ttl", "is %s: must be at least %s", words.Duration(s.TTL), words.Duration(minSessionTTL))
 		return
 	}
 	switch all := s.resolved(); {
 	case given("beat") && s.Beat < minBeat:
-		v.report("cluster.sessions.beat", "is %s: must be at least %s", formatDuration(s.Beat), formatDuration(minBeat))
+		v.report("cluster.sessions.beat", "is %s: must be at least %s", words.Duration(s.Beat), words.Duration(minBeat))
 	case all.Beat >= all.TTL:
-		v.report("cluster.sessions.beat", "is %s: sessions expire after %s without a keepalive, so send several in that time", formatDuration(all.Beat), formatDuration(all.TTL))
+		v.report("cluster.sessions.beat", "is %s: sessions expire after %s without a keepalive, so send several in that time", words.Duration(all.Beat), words.Duration(all.TTL))
 	}
 }
 

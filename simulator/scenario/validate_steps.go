@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"heartbeat/gossip/usertext/words"
 )
 
 // timeline checks every step by itself, then what lies between steps.
@@ -77,7 +79,7 @@ func (v *validator) when(path string, st *Step) {
 	case st.Times < 2 || st.Times > 10_000:
 		v.report(join(path, "times"), "is %d: must be 2 to 10000 when every is set", st.Times)
 	case st.length(v.n) > st.Every:
-		v.report(join(path, "every"), "is %s, but the step takes %s each time", formatDuration(st.Every), formatDuration(st.length(v.n)))
+		v.report(join(path, "every"), "is %s, but the step takes %s each time", words.Duration(st.Every), words.Duration(st.length(v.n)))
 	}
 }
 
@@ -210,7 +212,7 @@ func (v *validator) link(path string, l *LinkFault) {
 	v.delay(join(path, "delay"), l.Delay)
 	way := v.s.Network.Latency + l.Delay
 	if jitter := v.s.Network.Jitter + l.Jitter; l.Jitter > 0 && jitter > way {
-		v.report(join(path, "jitter"), "totals %s with the network's jitter, which exceeds the latency plus delay of %s", formatDuration(jitter), formatDuration(way))
+		v.report(join(path, "jitter"), "totals %s with the network's jitter, which exceeds the latency plus delay of %s", words.Duration(jitter), words.Duration(way))
 	}
 	if l.Reorder > 0 && way == 0 {
 		v.report(join(path, "reorder"), "has no effect without a latency or delay: packets are reordered by skipping it")
@@ -225,16 +227,16 @@ func (v *validator) end() {
 	end := v.s.Duration
 	if end == 0 {
 		if end = v.s.End(); end > MaxTime {
-			v.report("timeline", "ends at %s: a run can last at most %s", formatDuration(v.s.lastStepEnd()), formatDuration(MaxTime-afterLastStep))
+			v.report("timeline", "ends at %s: a run can last at most %s", words.Duration(v.s.lastStepEnd()), words.Duration(MaxTime-afterLastStep))
 		}
 		return
 	}
 	for i := range v.s.Timeline {
 		st := &v.s.Timeline[i]
 		if over := st.end(v.n); st.At >= end {
-			v.report(join(element("timeline", i), "at"), "is %s, but the run ends at %s", formatDuration(st.At), formatDuration(end))
+			v.report(join(element("timeline", i), "at"), "is %s, but the run ends at %s", words.Duration(st.At), words.Duration(end))
 		} else if over > end {
-			v.report(element("timeline", i), "ends at %s, after the run ends at %s", formatDuration(over), formatDuration(end))
+			v.report(element("timeline", i), "ends at %s, after the run ends at %s", words.Duration(over), words.Duration(end))
 		}
 	}
 }
@@ -263,7 +265,7 @@ func (v *validator) partitionsApart() {
 			last, next := windows[i-1], windows[i]
 			if next.from < last.to {
 				v.report(element("timeline", next.step), "overlaps the partition of %s, which lasts until %s: combine them into one partition with groups, or use link faults",
-					element("timeline", last.step), formatDuration(last.to))
+					element("timeline", last.step), words.Duration(last.to))
 				return
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/usertext"
+	"heartbeat/gossip/usertext/words"
 )
 
 // Fraction is a share from 0 to 1. In a file it is a percentage such as 0.5%, or a plain number.
@@ -122,9 +123,9 @@ func (r *DurationRange) parseText(text string) error {
 // String writes the range as in a file.
 func (r DurationRange) String() string {
 	if r.Min == r.Max {
-		return formatDuration(r.Min)
+		return words.Duration(r.Min)
 	}
-	return formatDuration(r.Min) + ".." + formatDuration(r.Max)
+	return words.Duration(r.Min) + ".." + words.Duration(r.Max)
 }
 
 // parseDuration reads a duration from 0 to MaxTime.
@@ -136,21 +137,9 @@ func parseDuration(text string) (time.Duration, error) {
 	case d < 0:
 		return 0, fmt.Errorf("%s is negative", text)
 	case d > MaxTime:
-		return 0, fmt.Errorf("%s is too long: the limit is %s", text, formatDuration(MaxTime))
+		return 0, fmt.Errorf("%s is too long: the limit is %s", text, words.Duration(MaxTime))
 	}
 	return d, nil
-}
-
-// formatDuration writes a duration in Go's notation without trailing zero units: 2m, not 2m0s.
-func formatDuration(d time.Duration) string {
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
 }
 
 // Seeds are the seeds of the runs, in file order. In a file they are a number, a range such as 1-50, or a

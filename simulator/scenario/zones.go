@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/usertext"
+	"heartbeat/gossip/usertext/words"
 )
 
 // Zone is a named group of nodes, such as a rack or an availability zone. Its latency, jitter and loss are added to
@@ -85,7 +86,7 @@ func (v *validator) zones() {
 		v.delay(join(path, "latency"), zone.Latency)
 		v.uplink(join(path, "uplink"), zone.Uplink)
 		if zone.Jitter > zone.Latency {
-			v.report(join(path, "jitter"), "is %s: must not exceed the zone's latency of %s", formatDuration(zone.Jitter), formatDuration(zone.Latency))
+			v.report(join(path, "jitter"), "is %s: must not exceed the zone's latency of %s", words.Duration(zone.Jitter), words.Duration(zone.Latency))
 		}
 		if zone.Loss >= 0.5 {
 			v.report(join(path, "loss"), "is %s: must be below 50%%; use a link fault for more", zone.Loss)

@@ -15,6 +15,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/engine"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
@@ -93,7 +94,7 @@ func TestChangeOfABoardReachesAll(t *testing.T) {
 	with := withBoards(t, 1, text, func(ctx context.Context, p *play) {
 		body := make([]byte, 100)
 		_ = p.nodes[0].current().Post("web", gossip.SlotService, body) // the first brings slot 0 along, and has everybody keep boards
-		_ = sleep(ctx, 15*time.Second)
+		_ = wait.Sleep(ctx, 15*time.Second)
 		for i := range changes {
 			body[0] = byte(i + 1)
 			began := time.Now()
@@ -101,7 +102,7 @@ func TestChangeOfABoardReachesAll(t *testing.T) {
 			var took time.Duration
 			for _, n := range p.nodes[1:] {
 				for posted(n.current(), "n1") != fmt.Sprint([]string{string(body)}) && time.Since(began) < 1900*time.Millisecond {
-					_ = sleep(ctx, 10*time.Millisecond)
+					_ = wait.Sleep(ctx, 10*time.Millisecond)
 				}
 				took = time.Since(began)
 			}
@@ -109,7 +110,7 @@ func TestChangeOfABoardReachesAll(t *testing.T) {
 				missed++
 			}
 			last = append(last, took)
-			_ = sleep(ctx, 2*time.Second-time.Since(began))
+			_ = wait.Sleep(ctx, 2*time.Second-time.Since(began))
 		}
 	})
 	without := withBoards(t, 1, text, func(context.Context, *play) {})
@@ -141,11 +142,11 @@ func TestBoardsAtRest(t *testing.T) {
 			for _, n := range p.nodes {
 				post(n.current())
 			}
-			_ = sleep(ctx, time.Minute)
+			_ = wait.Sleep(ctx, time.Minute)
 			for _, n := range p.nodes {
 				bytes -= n.load().UDPBytesOut + n.load().TCPBytesOut
 			}
-			_ = sleep(ctx, 8*time.Minute)
+			_ = wait.Sleep(ctx, 8*time.Minute)
 			for _, n := range p.nodes {
 				bytes += n.load().UDPBytesOut + n.load().TCPBytesOut
 			}
@@ -178,15 +179,15 @@ func testBoardsAfterAPartition(t *testing.T, busy bool) {
 					if busy { // one change per second
 						_ = p.nodes[0].current().Post("busy", gossip.SlotService, fmt.Append(nil, time.Now().Unix()))
 					}
-					_ = sleep(ctx, 50*time.Millisecond)
+					_ = wait.Sleep(ctx, 50*time.Millisecond)
 				}
 				return time.Now()
 			}
-			_ = sleep(ctx, 40*time.Second)
+			_ = wait.Sleep(ctx, 40*time.Second)
 			for _, n := range p.nodes {
 				_ = n.current().Post("web", gossip.SlotService, []byte("posted while apart"))
 			}
-			_ = sleep(ctx, 20*time.Second)
+			_ = wait.Sleep(ctx, 20*time.Second)
 			together := all(func(at *gossip.Node) bool { return at.View().Count(membership.Alive) == nodes })
 			took = append(took, all(func(at *gossip.Node) bool {
 				return !slices.ContainsFunc(p.nodes, func(owner *node) bool {
@@ -243,9 +244,9 @@ func postAlong(ctx context.Context, t *testing.T, p *play, seed uint64) (right, 
 				_ = n.Post(key, gossip.SlotService, fmt.Appendf(nil, "%s-%d", key, i))
 			}
 		}
-		_ = sleep(ctx, time.Duration(r.IntN(4000))*time.Millisecond)
+		_ = wait.Sleep(ctx, time.Duration(r.IntN(4000))*time.Millisecond)
 	}
-	_ = sleep(ctx, time.Until(end)-100*time.Millisecond)
+	_ = wait.Sleep(ctx, time.Until(end)-100*time.Millisecond)
 	for _, observer := range p.nodes {
 		at := observer.current()
 		if at == nil {

@@ -10,6 +10,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
@@ -63,7 +64,7 @@ func observe(t *testing.T, size int, seed uint64, loss float64, cfg gossip.Confi
 	}
 }
 
-func (o *observed) pass(d time.Duration) { _ = sleep(o.ctx, d) }
+func (o *observed) pass(d time.Duration) { _ = wait.Sleep(o.ctx, d) }
 
 // await returns after how long it was so.
 func (o *observed) await(what string, within time.Duration, is func() bool) time.Duration {

@@ -15,6 +15,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
@@ -62,7 +63,7 @@ func fleet(ctx context.Context, t *testing.T, size int, seed uint64, edit func(*
 	}
 	for _, n := range nodes {
 		for n.View().Count(membership.Alive) != size {
-			if sleep(ctx, 100*time.Millisecond) != nil {
+			if wait.Sleep(ctx, 100*time.Millisecond) != nil {
 				t.Fatal("the nodes have not found each other")
 			}
 		}
@@ -87,7 +88,7 @@ func missedUpdate(t *testing.T, size, missed int, seed uint64, within time.Durat
 				_ = n.Close()
 			}
 		}()
-		if err := sleep(ctx, 30*time.Second); err != nil { // until the news of the joining have died down
+		if err := wait.Sleep(ctx, 30*time.Second); err != nil { // until the news of the joining have died down
 			return err
 		}
 		before := uint64(0)
@@ -106,7 +107,7 @@ func missedUpdate(t *testing.T, size, missed int, seed uint64, within time.Durat
 		}
 		left := slices.Clone(victims)
 		for len(left) > 0 && time.Since(began) < within {
-			if err := sleep(ctx, 10*time.Millisecond); err != nil {
+			if err := wait.Sleep(ctx, 10*time.Millisecond); err != nil {
 				return err
 			}
 			left = slices.DeleteFunc(left, func(n *gossip.Node) bool {
@@ -120,7 +121,7 @@ func missedUpdate(t *testing.T, size, missed int, seed uint64, within time.Durat
 		for range left {
 			times = append(times, within)
 		}
-		if err := sleep(ctx, 5*time.Second); err != nil {
+		if err := wait.Sleep(ctx, 5*time.Second); err != nil {
 			return err
 		}
 		for _, n := range nodes {

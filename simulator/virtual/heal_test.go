@@ -13,6 +13,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/membership"
 	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/virtual/bubble"
 )
@@ -155,7 +156,7 @@ func (d *divided) disagreement(alive, failed int) error {
 	return nil
 }
 
-func (d *divided) pass(t time.Duration) { _ = sleep(d.ctx, t) }
+func (d *divided) pass(t time.Duration) { _ = wait.Sleep(d.ctx, t) }
 
 func (d *divided) attempts() (sum uint64) {
 	for _, n := range d.nodes {

@@ -15,6 +15,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/engine"
+	"heartbeat/simulator/internal/wait"
 )
 
 // machineClock is that of a node's machine. No two show the same time, for nobody may compare them.
@@ -150,7 +151,7 @@ func (p *play) appoint(ctx context.Context) error {
 			if time.Since(began) > patience {
 				return fmt.Errorf("%w on the leader of %s within %v: %s", engine.ErrNoAgreement, name, patience, first.trouble(ctx))
 			}
-			if err := sleep(ctx, 100*time.Millisecond); err != nil {
+			if err := wait.Sleep(ctx, 100*time.Millisecond); err != nil {
 				return err
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/simulator/internal/wait"
 	"heartbeat/simulator/testtier"
 )
 
@@ -18,7 +19,7 @@ var serviceNodes = flag.Int("service-nodes", 60, "the cluster size that TestServ
 func untilServing(ctx context.Context, nodes []*node, want int) time.Duration {
 	began := time.Now()
 	for ctx.Err() == nil && slices.ContainsFunc(nodes, func(n *node) bool { return healthy(n.current()) != want }) {
-		_ = sleep(ctx, 50*time.Millisecond)
+		_ = wait.Sleep(ctx, 50*time.Millisecond)
 	}
 	return time.Since(began)
 }
@@ -48,7 +49,7 @@ func TestBadNewsGoesFirst(t *testing.T) {
 			chatter, stop := context.WithCancel(ctx)
 			defer stop()
 			go func() {
-				for i := 0; sleep(chatter, 100*time.Millisecond) == nil; i++ {
+				for i := 0; wait.Sleep(chatter, 100*time.Millisecond) == nil; i++ {
 					check(owner.PostService(gossip.Service{Name: "a", State: gossip.ServiceStarting, Tags: map[string]string{"n": fmt.Sprint(i)}}))
 				}
 			}()
@@ -67,7 +68,7 @@ func TestBadNewsGoesFirst(t *testing.T) {
 					t.Errorf("seed %d: %s took %v, want at most %v", seed+1, what, took, limit)
 				}
 			}
-			_ = sleep(ctx, 10*time.Second) // the tag uses up the burst
+			_ = wait.Sleep(ctx, 10*time.Second) // the tag uses up the burst
 			postAll(gossip.ServicePassing)
 			expect("registration", 256, 5*time.Second)
 			postAll(gossip.ServiceFailing) // right after a write, so the rate limit would hold it for 2 s
@@ -110,7 +111,7 @@ func TestRefusingServersLeaveTheListQuickly(t *testing.T) {
 	var took []time.Duration
 	for seed := range max(9, uint64(*boardSeeds)) {
 		withBoards(t, seed+1, withWeb(5, "30s", "kill: {nodes: n3..n5}"), func(ctx context.Context, p *play) {
-			_ = sleep(ctx, 10*time.Second)
+			_ = wait.Sleep(ctx, 10*time.Second)
 			killServers(p.nodes[2:])
 			took = append(took, untilServing(ctx, p.nodes[:2], 2))
 		})
@@ -139,7 +140,7 @@ func measureLoad(ctx context.Context, nodes []*node, span time.Duration) (l faul
 		}
 	}
 	add(-1)
-	_ = sleep(ctx, span)
+	_ = wait.Sleep(ctx, span)
 	add(1)
 	l.busiest = slices.Max(dials)
 	return l
@@ -157,7 +158,7 @@ func TestServiceLoadDuringFaults(t *testing.T) {
 			run := func(size int) (load faultLoad, removal time.Duration) {
 				rest := size * 6 / 10
 				withBoards(t, 1, withWeb(size, "85s", fmt.Sprintf(fault, rest+1, size)), func(ctx context.Context, p *play) {
-					_ = sleep(ctx, 10*time.Second)
+					_ = wait.Sleep(ctx, 10*time.Second)
 					running := p.nodes[:rest]
 					if name != "agents" {
 						removal = untilServing(ctx, running, rest)
@@ -165,7 +166,7 @@ func TestServiceLoadDuringFaults(t *testing.T) {
 					if name == "split" {
 						running = p.nodes
 					}
-					_ = sleep(ctx, 50*time.Second-removal)
+					_ = wait.Sleep(ctx, 50*time.Second-removal)
 					load = measureLoad(ctx, running, 20*time.Second)
 					if name == "agents" {
 						killServers(p.nodes[size-1:])

@@ -1,11 +1,12 @@
-// Package words formats lists and counts in English. It depends on no other package of this module, so any may import
-// it.
+// Package words formats lists, counts, durations, paragraphs and shell words for people to read. It depends only on the
+// standard library, so any package may import it.
 package words
 
 import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // List is "a", "a and b", "a, b and c".
@@ -26,6 +27,47 @@ func Times(n int) string {
 		return "twice"
 	}
 	return fmt.Sprintf("%d times", n)
+}
+
+// Count is "1 member", "3 members", "2 crashes". The noun must have a regular plural.
+func Count(n int, noun string) string {
+	switch {
+	case n == 1:
+		return "1 " + noun
+	case strings.HasSuffix(noun, "sh"), strings.HasSuffix(noun, "ss"):
+		return fmt.Sprintf("%d %ses", n, noun)
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// Duration is Go's notation without trailing zero units: 2m, not 2m0s.
+func Duration(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}
+
+// Wrap breaks text into lines that measure at most width, unless one word is wider. It breaks only at newlines and
+// spaces. ansi.Wrap also breaks at hyphens, which splits flags and names.
+func Wrap(text string, width int, measure func(string) int) (lines []string) {
+	for paragraph := range strings.Lines(text) {
+		line := ""
+		for word := range strings.SplitAfterSeq(strings.TrimSuffix(paragraph, "\n"), " ") {
+			before, visible := strings.TrimRight(line, " "), strings.TrimRight(word, " ")
+			if before != "" && visible != "" && measure(line+visible) > width {
+				lines = append(lines, before)
+				line = ""
+			}
+			line += word
+		}
+		lines = append(lines, strings.TrimRight(line, " "))
+	}
+	return lines
 }
 
 // Compare orders names as people do: n2 comes before n10. It returns 0 only for equal names.

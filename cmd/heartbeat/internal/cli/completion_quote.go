@@ -5,7 +5,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"heartbeat/cmd/heartbeat/internal/base/plaintext"
+	"heartbeat/gossip/usertext/words"
 )
 
 // typeable tells whether a candidate is text that can be typed. JSON has the
@@ -14,7 +14,7 @@ func typeable(candidate string) bool {
 	return !strings.ContainsFunc(candidate, func(r rune) bool { return !unicode.IsPrint(r) || r == utf8.RuneError })
 }
 
-func isSpecial(r rune) bool { return plaintext.IsShellSpecial(r) }
+func isSpecial(r rune) bool { return words.IsShellSpecial(r) }
 
 // writerFor returns how candidates are written for a shell; ok is false for one
 // that must not be offered.

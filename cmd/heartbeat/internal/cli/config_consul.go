@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/discovery/consul"
+	"heartbeat/gossip/usertext/words"
 )
 
 func (a *app) fromConsulCommand() *cli.Command {
@@ -36,7 +37,7 @@ func (a *app) fromConsulCommand() *cli.Command {
 			for _, reason := range result.Omitted {
 				list.WriteString("\n  " + clean(reason))
 			}
-			return fmt.Errorf("converted %s, and left out:%s", plural(len(result.Services), "service"), &list)
+			return fmt.Errorf("converted %s, and left out:%s", words.Count(len(result.Services), "service"), &list)
 		},
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 )
 
 func (a *app) eventsCmd() *cli.Command {
@@ -92,7 +93,7 @@ func eventLine(term *terminal, ev httpapi.Event) string {
 	case ev.Kind == httpapi.EventLost && ev.Lost == 0:
 		return strings.Join(append(parts, clean(ev.Reason)), gutter)
 	case ev.Kind == httpapi.EventLost:
-		parts = append(parts, "missing here: "+plural(int(ev.Lost), "event"))
+		parts = append(parts, "missing here: "+words.Count(int(ev.Lost), "event"))
 	case ev.Kind == httpapi.EventReset:
 		return strings.Join(append(parts, "the agent started"), gutter)
 	case ev.Service != nil:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator/kernelfault"
 )
 
@@ -186,7 +187,7 @@ func (a *app) clearFaults(ctx context.Context, c *cli.Command) error {
 		if partitioned && faults+tables == 0 {
 			return nil
 		}
-		return a.print(fmt.Sprintf("removed %s and %s\n", plural(faults, "fault"), plural(tables, "table")))
+		return a.print(fmt.Sprintf("removed %s and %s\n", words.Count(faults, "fault"), words.Count(tables, "table")))
 	}))
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/scenario"
 )
@@ -184,7 +185,7 @@ func (a *app) applyFaults(ctx context.Context, c *cli.Command, namespace int, fa
 func (a *app) noteDropped(fault string, packets uint64) {
 	if packets > 0 {
 		a.note("%s dropped %s instead of delaying them: a receiver holds at most 8192 packets, and 64 KiB of UDP per peer "+
-			"with --rate, and loses them when another fault there ends", clean(fault), plural(int(packets), "packet"))
+			"with --rate, and loses them when another fault there ends", clean(fault), words.Count(int(packets), "packet"))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator/containerfault"
 	"heartbeat/simulator/kernelfault"
 )
@@ -43,7 +44,7 @@ func amountText(c containerfault.Count, withUnit bool) (text string) {
 	case c.Packets == nil:
 		return "an unknown number"
 	case withUnit:
-		text = plural(int(*c.Packets), "packet")
+		text = words.Count(int(*c.Packets), "packet")
 	default:
 		text = strconv.FormatUint(*c.Packets, 10)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 )
 
 func (a *app) keysCmd() *cli.Command {
@@ -66,7 +67,7 @@ func (a *app) rotateKey(ctx context.Context, c *cli.Command, api *httpapi.Client
 	if r.Resumed {
 		text = "resumed an unfinished rotation\n"
 	}
-	text += fmt.Sprintf("key %s is active on %s\n", clean(r.ID), plural(r.Members, "member"))
+	text += fmt.Sprintf("key %s is active on %s\n", clean(r.ID), words.Count(r.Members, "member"))
 	if len(r.Retired) > 0 {
 		text += "removed " + clean(strings.Join(r.Retired, ", ")) + "\n"
 	}

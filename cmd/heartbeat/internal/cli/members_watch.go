@@ -12,6 +12,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 )
 
 const (
@@ -84,7 +85,7 @@ func (a *app) frame(view *httpapi.Members, wide bool, quit string) string {
 	lines := membersTable(a.stdout, view, wide, view.At).lines()
 	if room := max(height-2, 2); len(lines) > room { // title above, cursor below
 		most := room - 1
-		lines = append(lines[:most], fmt.Sprintf("... and %s more: filter them, or use a larger window", plural(len(view.Members)-most+1, "member")))
+		lines = append(lines[:most], fmt.Sprintf("... and %s more: filter them, or use a larger window", words.Count(len(view.Members)-most+1, "member")))
 	}
 	who := "none"
 	if len(view.Members) > 0 {
@@ -92,7 +93,7 @@ func (a *app) frame(view *httpapi.Members, wide bool, quit string) string {
 	}
 	title := fmt.Sprintf("%s (%s) at %s: %s", clean(view.Node), clean(view.Condition), view.At.Local().Format(time.TimeOnly), who)
 	if view.Total > len(view.Members) {
-		title += fmt.Sprintf(" of %s", plural(view.Total, "member"))
+		title += fmt.Sprintf(" of %s", words.Count(view.Total, "member"))
 	}
 	title += "; " + quit
 	var b strings.Builder

@@ -8,6 +8,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 )
 
 var logLevels = []string{"debug", "info", "warn", "error"}
@@ -40,7 +41,7 @@ func (a *app) logPrinter(format string) func(httpapi.LogLine) error {
 		case format == formatJSONL:
 			return a.print(plaintext.EscapeJSON(line.Line) + "\n")
 		case line.Lost > 0:
-			return a.print("... missing here: " + plural(int(line.Lost), "line") + "\n")
+			return a.print("... missing here: " + words.Count(int(line.Lost), "line") + "\n")
 		}
 		_, err := console.Write(line.Line)
 		return err

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math"
 	"os"
 	"slices"
@@ -339,12 +338,4 @@ func oneOf(flag, value string, choices []string) error {
 	}
 	return usagef("invalid --%s %q: choose one of %s%s", flag, value,
 		strings.Join(choices, ", "), gossip.Nearest(cmp.Or(valueSuggestions[value], strings.ToLower(value)), choices))
-}
-
-// plural is "1 member", "3 members".
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

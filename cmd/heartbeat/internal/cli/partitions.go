@@ -159,7 +159,7 @@ func disagreement(p *httpapi.Partitions) error {
 		return &failure{code: exitFailed, err: errors.New("the members have different views"),
 			hint: "retry in a few seconds, then compare `heartbeat members` on one node of each group"}
 	case len(p.Silent) > 0:
-		return &failure{code: exitFailed, err: fmt.Errorf("%d of %s did not answer", len(p.Silent), plural(others+len(p.Silent)+len(p.NoDigest), "member")),
+		return &failure{code: exitFailed, err: fmt.Errorf("%d of %s did not answer", len(p.Silent), words.Count(others+len(p.Silent)+len(p.NoDigest), "member")),
 			hint: "retry in a few seconds, when dead members will be marked failed; see `heartbeat why NAME`"}
 	case !p.Agree:
 		return &failure{code: exitFailed, err: fmt.Errorf("no other member reported its view to %s", clean(p.Node)),

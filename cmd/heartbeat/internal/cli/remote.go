@@ -19,6 +19,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
+	"heartbeat/gossip/usertext/words"
 )
 
 // Names of the global flags.
@@ -303,9 +304,9 @@ func conditionNote(info *httpapi.Info, node, condition string) string {
 	case "degraded":
 		return fmt.Sprintf("%s itself is degraded (health score %d, 0 is best), so its view may be late or wrong", node, info.HealthScore)
 	case "minority":
-		return fmt.Sprintf("%s sees only %d of %s: it may be cut off itself", node, seen, plural(all, "member"))
+		return fmt.Sprintf("%s sees only %d of %s: it may be cut off itself", node, seen, words.Count(all, "member"))
 	case "isolated":
-		return fmt.Sprintf("%s sees none of the other %s: it may be cut off itself", node, plural(max(all-1, 0), "member"))
+		return fmt.Sprintf("%s sees none of the other %s: it may be cut off itself", node, words.Count(max(all-1, 0), "member"))
 	}
 	return ""
 }

@@ -17,8 +17,8 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator"
 	"heartbeat/simulator/kernelfault"
 	"heartbeat/simulator/report"
@@ -277,7 +277,7 @@ func commandLine(c *cli.Command) string {
 }
 
 // quoted writes a word as a shell takes it.
-func quoted(word string) string { return plaintext.ShellWord(word) }
+func quoted(word string) string { return words.ShellQuote(word) }
 
 // finish ends the display of progress. The error is that of running.
 func (s *simulation) finish(err error) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/report"
@@ -121,9 +122,9 @@ func loadCost(sizes []int, idle time.Duration, faults int, faultSizes []int) (se
 
 func roughly(seconds float64) string {
 	if seconds < 115 {
-		return plural(10*int(seconds/10+0.5), "second")
+		return words.Count(10*int(seconds/10+0.5), "second")
 	}
-	return plural(int(seconds/60+0.5), "minute")
+	return words.Count(int(seconds/60+0.5), "minute")
 }
 
 // selectLoadFaults returns the faults and the sizes at which to measure them.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/report"
@@ -190,9 +191,9 @@ func notKept(name string, checks []oracle.Outcome, brokenOff int) error {
 	}
 	switch {
 	case brokenOff > 0:
-		return &failure{code: exitFailed, err: fmt.Errorf("%s of %s aborted", plural(brokenOff, "run"), name)}
+		return &failure{code: exitFailed, err: fmt.Errorf("%s of %s aborted", words.Count(brokenOff, "run"), name)}
 	case broken > 0:
-		return &failure{code: exitFailed, err: fmt.Errorf("%d of %s of %s failed", broken, plural(len(checks), "expectation"), name)}
+		return &failure{code: exitFailed, err: fmt.Errorf("%d of %s of %s failed", broken, words.Count(len(checks), "expectation"), name)}
 	}
 	return nil
 }

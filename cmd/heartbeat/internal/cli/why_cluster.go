@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 )
 
 // clusterWhy is what several agents say about one member.
@@ -190,10 +191,10 @@ func (o observation) note() string {
 		notes = append(notes, "itself "+o.Condition)
 	}
 	if o.Abstained > 0 {
-		notes = append(notes, "abstained "+plural(o.Abstained, "time"))
+		notes = append(notes, "abstained "+words.Count(o.Abstained, "time"))
 	}
 	if o.Answered > 0 {
-		notes = append(notes, "got an answer "+plural(o.Answered, "time"))
+		notes = append(notes, "got an answer "+words.Count(o.Answered, "time"))
 	}
 	return strings.Join(notes, ", ")
 }

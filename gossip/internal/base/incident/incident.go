@@ -12,7 +12,6 @@
 package incident
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -127,7 +126,7 @@ func Explain(members []Member, c Conclusion) (all []Incident) {
 	}
 	slices.SortFunc(doubted, words.Compare)
 	if links := len(c.Unexplained) + c.Untested; links > 0 {
-		unknown = append(unknown, "the groups behind "+count(links, "bad link"))
+		unknown = append(unknown, "the groups behind "+words.Count(links, "bad link"))
 	}
 	// A few silent members alone are routine.
 	if len(doubted) > listed || len(doubted) > 0 && len(all) > 0 {
@@ -151,17 +150,10 @@ func Headline(incidents []Incident) string {
 		}
 	}
 	if len(parts) > shown {
-		parts = append(parts[:shown], count(len(parts)-shown, "more incident"))
+		parts = append(parts[:shown], words.Count(len(parts)-shown, "more incident"))
 	}
 	if len(parts) > 1 {
 		parts = []string{strings.Join(parts, ". Also, ")}
 	}
 	return strings.Join(append(parts, unknown...), "; ")
-}
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

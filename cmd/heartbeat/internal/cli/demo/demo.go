@@ -15,6 +15,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator"
 	"heartbeat/simulator/report"
 )
@@ -191,10 +192,7 @@ func (d *demo) command() string {
 	if found, err := exec.LookPath(name); err == nil && found == d.Executable {
 		return name
 	}
-	if !strings.ContainsFunc(d.Executable, func(r rune) bool { return r <= ' ' || strings.ContainsRune("'\"\\$`&;|<>()*?[]{}!#~", r) }) {
-		return d.Executable
-	}
-	return "'" + strings.ReplaceAll(d.Executable, "'", `'\''`) + "'"
+	return words.ShellQuote(d.Executable)
 }
 
 func (d *demo) keep(ctx context.Context) error {

@@ -7,6 +7,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/discovery/services/check"
 	"heartbeat/cmd/heartbeat/internal/discovery/services/health"
+	"heartbeat/gossip/usertext/words"
 )
 
 const (
@@ -59,7 +60,7 @@ func (s *Services) watch(ctx context.Context, c check.Check, wake <-chan struct{
 			case outcome := <-done:
 				pause = report(outcome, time.Since(begin))
 			case <-time.After(c.Timeout + endTime):
-				stuck := "timed out after " + short(c.Timeout) + " and cannot be killed"
+				stuck := "timed out after " + words.Duration(c.Timeout) + " and cannot be killed"
 				report(health.Outcome{Grade: health.Failing, Text: stuck}, time.Since(begin))
 			case <-ctx.Done():
 				select {

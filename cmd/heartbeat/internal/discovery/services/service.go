@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/base/wait"
-	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/discovery/services/check"
 	"heartbeat/cmd/heartbeat/internal/discovery/services/health"
 	"heartbeat/gossip"
+	"heartbeat/gossip/usertext/words"
 )
 
 // service is one of this node's, with all that its state follows from. It is guarded
@@ -81,7 +81,7 @@ func (s *service) find(at time.Time) standing {
 		}
 	}
 	if s.beat != nil && !at.Before(s.beat.due()) {
-		worse(health.Failing, cmp.Or(s.beat.Failure, "ttl: no beat within "+short(s.beat.Every)))
+		worse(health.Failing, cmp.Or(s.beat.Failure, "ttl: no beat within "+words.Duration(s.beat.Every)))
 	} else if s.beat != nil && s.beat.Warning != "" {
 		worse(health.Warning, s.beat.Warning)
 	}
@@ -186,6 +186,3 @@ func (s *service) recheck() {
 		wait.Signal(c.wake)
 	}
 }
-
-// short writes a duration without its zeros: 25h, not 25h0m0s.
-func short(d time.Duration) string { return config.ShortDuration(d.String()) }

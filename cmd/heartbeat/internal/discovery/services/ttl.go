@@ -10,6 +10,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/discovery/services/check"
 	"heartbeat/cmd/heartbeat/internal/discovery/services/health"
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 )
 
 var _ httpapi.TTLChecks = (*Services)(nil)
@@ -96,7 +97,7 @@ func (s *Services) beat(id string, beat Beat, tags map[string]string) error {
 		return httpapi.BadRequest(fmt.Sprintf("%.80q has no TTL check", id),
 			"give the TTL with the first beat, as in --every 25h, or add a ttl check to the definition")
 	case beat.Declared && beat.Every != d.ttl():
-		return httpapi.BadRequest(fmt.Sprintf("the definition of %s sets its TTL to %s", id, short(d.ttl())),
+		return httpapi.BadRequest(fmt.Sprintf("the definition of %s sets its TTL to %s", id, words.Duration(d.ttl())),
 			"omit --every, or change the definition")
 	case svc == nil || tags != nil:
 		d.Tags = tags

@@ -1,4 +1,4 @@
-package plaintext
+package words
 
 import "strings"
 
@@ -8,8 +8,8 @@ func IsShellSpecial(r rune) bool {
 	return !alphanumeric && !strings.ContainsRune("-_./=:,%+@", r)
 }
 
-// ShellWord quotes a word for a command that the reader may paste.
-func ShellWord(word string) string {
+// ShellQuote quotes a word for a command that the reader may paste.
+func ShellQuote(word string) string {
 	if word != "" && !strings.ContainsFunc(word, IsShellSpecial) {
 		return word
 	}
