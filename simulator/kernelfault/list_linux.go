@@ -9,13 +9,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/google/nftables"
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 )
 
-var tablePattern = regexp.MustCompile("^" + tablePrefix + "[0-9a-f]{8}$")
+var tablePattern = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile("^" + tablePrefix + "[0-9a-f]{8}$")
+})
 
 // table is a table of this program, whoever made it.
 type table struct {
@@ -40,7 +43,7 @@ func read(ns int) ([]table, error) {
 	var tables []table
 	index := make(map[string]int)
 	for _, nt := range all {
-		if !tablePattern.MatchString(nt.Name) || nt.Family != nftables.TableFamilyIPv4 && nt.Family != nftables.TableFamilyIPv6 {
+		if !tablePattern().MatchString(nt.Name) || nt.Family != nftables.TableFamilyIPv4 && nt.Family != nftables.TableFamilyIPv6 {
 			continue
 		}
 		i, ok := index[nt.Name]

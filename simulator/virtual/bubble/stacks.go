@@ -5,10 +5,13 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"sync"
 )
 
 // header matches the first line of a goroutine's stack in a bubble.
-var header = regexp.MustCompile(`^goroutine (\d+) .*\bsynctest bubble (\d+)\b`)
+var header = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^goroutine (\d+) .*\bsynctest bubble (\d+)\b`)
+})
 
 // maxStacks bounds the text about goroutines that are left, in bytes.
 const maxStacks = 32 << 10
@@ -16,7 +19,7 @@ const maxStacks = 32 << 10
 // census returns the number of the caller's bubble and the goroutines in it.
 func census() (bubble string, goroutines map[string]bool) {
 	var own [256]byte
-	if m := header.FindSubmatch(own[:runtime.Stack(own[:], false)]); m != nil {
+	if m := header().FindSubmatch(own[:runtime.Stack(own[:], false)]); m != nil {
 		bubble = string(m[2])
 	}
 	goroutines = make(map[string]bool)
@@ -54,7 +57,7 @@ func inside(bubble string) iter.Seq2[string, string] {
 	}
 	return func(yield func(id, stack string) bool) {
 		for stack := range strings.SplitSeq(strings.TrimSpace(string(buf[:n])), "\n\n") {
-			if m := header.FindStringSubmatch(stack); m != nil && m[2] == bubble && !yield(m[1], stack) {
+			if m := header().FindStringSubmatch(stack); m != nil && m[2] == bubble && !yield(m[1], stack) {
 				return
 			}
 		}

@@ -42,7 +42,7 @@ func (a *app) helpCmd() *cli.Command {
 }
 
 func (a *app) noTopic(inv *invocation, word string, err error) error {
-	if len(inv.path) > 0 || suggestions[word] != "" {
+	if len(inv.path) > 0 || suggestions()[word] != "" {
 		return err
 	}
 	names := visibleNames(a.root.Commands)

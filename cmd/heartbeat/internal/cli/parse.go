@@ -284,8 +284,8 @@ func (inv *invocation) checkArgs() error {
 	least, most := argBounds(c.ArgsUsage)
 	usage := strings.TrimSpace(inv.name() + " " + c.ArgsUsage)
 	switch n := len(inv.args); {
-	case n < least && missingArgumentHints[inv.key()] != "":
-		return usagef("too few arguments: %s; %s", usage, missingArgumentHints[inv.key()])
+	case n < least && missingArgumentHints()[inv.key()] != "":
+		return usagef("too few arguments: %s; %s", usage, missingArgumentHints()[inv.key()])
 	case n < least:
 		return usagef("too few arguments: %s", usage)
 	case n > most && most == 0:
@@ -337,5 +337,5 @@ func oneOf(flag, value string, choices []string) error {
 		return nil
 	}
 	return usagef("invalid --%s %q: choose one of %s%s", flag, value,
-		strings.Join(choices, ", "), gossip.Nearest(cmp.Or(valueSuggestions[value], strings.ToLower(value)), choices))
+		strings.Join(choices, ", "), gossip.Nearest(cmp.Or(valueSuggestions()[value], strings.ToLower(value)), choices))
 }

@@ -360,13 +360,13 @@ func TestCompletion(t *testing.T) {
 // TestHabitsLeadSomewhere: what the hints recommend exists.
 func TestHabitsLeadSomewhere(t *testing.T) {
 	a := newApp(nil, new(bytes.Buffer), new(bytes.Buffer))
-	for typed := range suggestions {
+	for typed := range suggestions() {
 		if slices.Contains(visibleNames(a.root.Commands), typed) {
 			t.Errorf("%s is a verb", typed)
 		}
 	}
-	hints := slices.AppendSeq(slices.Collect(maps.Values(suggestions)), maps.Values(nounSuggestions))
-	for _, table := range slices.AppendSeq(slices.Collect(maps.Values(wordSuggestions)), maps.Values(flagSuggestions)) {
+	hints := slices.AppendSeq(slices.Collect(maps.Values(suggestions())), maps.Values(nounSuggestions()))
+	for _, table := range slices.AppendSeq(slices.Collect(maps.Values(wordSuggestions())), maps.Values(flagSuggestions())) {
 		hints = slices.AppendSeq(hints, maps.Values(table))
 	}
 	for _, meant := range hints {

@@ -21,9 +21,9 @@ import (
 func (inv *invocation) key() string { return strings.TrimPrefix(inv.name(), "heartbeat ") }
 
 func (inv *invocation) unknownCommand(candidates []*cli.Command, word string) error {
-	what, hint := "command", suggestions[word]
+	what, hint := "command", suggestions()[word]
 	if len(inv.path) > 0 {
-		what, hint = "subcommand of "+inv.name(), wordSuggestions[inv.key()][word]
+		what, hint = "subcommand of "+inv.name(), wordSuggestions()[inv.key()][word]
 	}
 	if inv.key() == simulateName && isScenario(word) {
 		hint = fmt.Sprintf("`heartbeat simulate run %s` runs that scenario", quoted(word))
@@ -42,10 +42,10 @@ func (inv *invocation) unknownCommand(candidates []*cli.Command, word string) er
 
 // showVerbError returns nil unless the words begin with a verb and a noun that is a command here, as `get events` does.
 func (inv *invocation) showVerbError(verb string, rest []string) error {
-	if len(inv.path) > 0 || len(rest) == 0 || !slices.Contains(showVerbs, verb) || nounSuggestions[rest[0]] == "" {
+	if len(inv.path) > 0 || len(rest) == 0 || !slices.Contains(showVerbs, verb) || nounSuggestions()[rest[0]] == "" {
 		return nil
 	}
-	return usagef("%q is not a command: %s", verb, nounSuggestions[rest[0]])
+	return usagef("%q is not a command: %s", verb, nounSuggestions()[rest[0]])
 }
 
 func isScenario(word string) bool {
@@ -58,7 +58,7 @@ func isScenario(word string) bool {
 
 // unexpectedArgument is the error of a command that takes none.
 func (inv *invocation) unexpectedArgument() error {
-	word, hints := inv.args[0], wordSuggestions[inv.key()]
+	word, hints := inv.args[0], wordSuggestions()[inv.key()]
 	if hint := cmp.Or(hints[word], hints["*"]); hint != "" {
 		return usagef("%s takes no arguments, but got %q: %s", inv.name(), word, hint)
 	}
@@ -89,13 +89,13 @@ func (inv *invocation) flagHint(root *cli.Command, name string) string {
 	if c == nil {
 		return inv.misplacedFlagHint(root.Commands, name)
 	}
-	if hint := flagSuggestions[inv.key()][name]; hint != "" {
+	if hint := flagSuggestions()[inv.key()][name]; hint != "" {
 		return hint
 	}
 	if c.Command(name) != nil { // as in Serf's `tags -set` and `keys -list`
 		return fmt.Sprintf("use `%s %s`", inv.name(), name)
 	}
-	if hint := wordSuggestions[inv.key()][name]; hint != "" && len(c.Commands) > 0 {
+	if hint := wordSuggestions()[inv.key()][name]; hint != "" && len(c.Commands) > 0 {
 		return hint
 	}
 	_, isSetting := config.Lookup(name)
@@ -103,7 +103,7 @@ func (inv *invocation) flagHint(root *cli.Command, name string) string {
 	if takesSetting || (inv.path[0].Name == simulateName && isOverride(c, name)) {
 		return "use --set " + name + "=VALUE"
 	}
-	if hint := clientFlagSuggestions[name]; hint != "" && inv.path[0].Category == categoryAsk {
+	if hint := clientFlagSuggestions()[name]; hint != "" && inv.path[0].Category == categoryAsk {
 		return hint
 	}
 	return inv.misplacedFlagHint(c.Commands, name)
