@@ -211,7 +211,7 @@ const (
 	defaultLapse = 2 * time.Minute
 )
 
-// withDefaults is for a core without a node: agents set each field, by the defaults of gossip/settings.go.
+// withDefaults fills in the zero fields. For those that are settings, agents pass the defaults of gossip/settings.go.
 func (v Verdicts) withDefaults() Verdicts {
 	v.Witnesses = cmp.Or(v.Witnesses, 8)
 	v.Quorum = cmp.Or(v.Quorum, min(5, v.Witnesses))

@@ -79,6 +79,9 @@ func (e *Experiment) override(set []string) error {
 	if err != nil {
 		return err
 	}
+	if err := e.keepStoredPatience(cfg.VerdictSilence); err != nil {
+		return err
+	}
 	e.timing = oracle.LifeguardTiming(e.Scenario.Cluster.Nodes, cfg.ProbeInterval, cfg.AwarenessMax, cfg.SuspicionMult, cfg.SuspicionMaxTimeoutMult)
 	e.timing.Grace = cfg.SessionGrace
 	cfg.Name = scenario.NodeName(0)

@@ -1880,7 +1880,7 @@ components:
           type: string
         heard_before:
           description: When this node last recorded that a packet had arrived somewhere shortly before the accusation;
-            that entry's note gives the interval. The verdict waits for `verdict.patience` and `verdict.silence`.
+            that entry's note gives the interval. The verdict waits for `verdict.silence`.
           format: date-time
           type: string
         hearers:

@@ -38,6 +38,7 @@ func Parse(name string, data []byte, opts Options) (*Scenario, error) {
 	if root := parseYAML(data, p); root != nil {
 		d := &decoder{problems: p, zones: &s.Zones, size: clusterSize(root)}
 		d.value("", root, reflect.ValueOf(&s).Elem())
+		s.setAsideRemovedSettings()
 		if d.sized {
 			s.sized = sizedFile{name: name, root: root}
 		}

@@ -55,9 +55,10 @@ type Scenario struct {
 	// Expect lists the expectations. Counts must hold in every run; times are taken over all runs together.
 	Expect []Expectation `yaml:"expect"`
 
-	check checks
-	pos   positions
-	sized sizedFile
+	check   checks
+	pos     positions
+	sized   sizedFile
+	removed map[string]string
 }
 
 // Cluster describes the nodes and their settings.

@@ -113,6 +113,7 @@ func (s *Scenario) resize() error {
 	if err := d.err(); err != nil {
 		return err
 	}
+	fresh.setAsideRemovedSettings()
 	fresh.Cluster.Nodes, fresh.sized = s.Cluster.Nodes, s.sized
 	for _, o := range s.sized.overrides {
 		if err := fresh.set(o[0], o[1]); err != nil {

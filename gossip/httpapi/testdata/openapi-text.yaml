@@ -397,7 +397,7 @@ fields:
     hearers: Members that received its packets after the accusation. It may only be slow, so the verdict waits for
       memberlist's timeout.
     heard_before: When this node last recorded that a packet had arrived somewhere shortly before the accusation; that
-      entry's note gives the interval. The verdict waits for `verdict.patience` and `verdict.silence`.
+      entry's note gives the interval. The verdict waits for `verdict.silence`.
     held_back: Since when memberlist's failure report has been held back.
   Statement:
     by: The member that reported it.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
+	"heartbeat/gossip/usertext/setting"
 	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator"
 	"heartbeat/simulator/kernelfault"
@@ -107,7 +109,7 @@ func overrides(c *cli.Command) ([]string, error) {
 
 // loadExperiment reads the scenario that is the first argument, with the overrides of the command line. The note says
 // which of them come from --config.
-func loadExperiment(c *cli.Command) (e *simulator.Experiment, note string, err error) {
+func (a *app) loadExperiment(c *cli.Command) (e *simulator.Experiment, note string, err error) {
 	set, err := overrides(c)
 	if err != nil {
 		return nil, "", err
@@ -119,6 +121,9 @@ func loadExperiment(c *cli.Command) (e *simulator.Experiment, note string, err e
 	e, err = simulator.Load(c.Args().First(), append(configured, set...))
 	if err != nil {
 		return nil, "", badScenario(err)
+	}
+	for _, key := range slices.Sorted(maps.Keys(e.Scenario.RemovedSettings())) {
+		a.note("%s: %v", c.Args().First(), setting.Removed(key))
 	}
 	return e, note, nil
 }

@@ -15,7 +15,7 @@ func (a *app) simulateCheckCmd() *cli.Command {
 		Name: "check", Usage: "validate a scenario and describe its timeline without running it", ArgsUsage: scenarioArg,
 		Flags: []cli.Flag{seedsFlag(), overrideFlag()},
 		Action: func(_ context.Context, c *cli.Command) error {
-			e, _, err := loadExperiment(c)
+			e, _, err := a.loadExperiment(c)
 			if err != nil {
 				return err
 			}

@@ -47,7 +47,7 @@ func (a *app) simulateCompare(ctx context.Context, c *cli.Command) error {
 		}
 		defer closeEngines(engines...)
 	}
-	e, applied, err := loadExperiment(c)
+	e, applied, err := a.loadExperiment(c)
 	if err != nil {
 		return err
 	}

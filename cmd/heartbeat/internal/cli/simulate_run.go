@@ -46,7 +46,7 @@ func (a *app) simulateRunCmd() *cli.Command {
 }
 
 func (a *app) simulateRun(ctx context.Context, c *cli.Command) error {
-	e, applied, err := loadExperiment(c)
+	e, applied, err := a.loadExperiment(c)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func (a *app) simulateSweep(ctx context.Context, c *cli.Command) error {
 	for _, p := range params {
 		points *= len(p.Values)
 	}
-	e, applied, err := loadExperiment(c)
+	e, applied, err := a.loadExperiment(c)
 	if err != nil {
 		return err
 	}

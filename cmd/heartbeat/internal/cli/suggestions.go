@@ -206,8 +206,9 @@ var flagSuggestions = sync.OnceValue(func() map[string]map[string]string {
 			"heal clear undo":                         healHint,
 			"drop":                                    "use --cut, or --loss SHARE",
 		}),
-		"fault clear": {"all": "it removes all faults unless you name one, so omit the flag"},
-		"health":      byWord(map[string]string{"json format o": "it answers with its exit code; use `heartbeat status --json`"}),
+		"sessions watch": {"retries": "remove it, because the agent retries a failed release by itself"},
+		"fault clear":    {"all": "it removes all faults unless you name one, so omit the flag"},
+		"health":         byWord(map[string]string{"json format o": "it answers with its exit code; use `heartbeat status --json`"}),
 		"simulate": byWord(map[string]string{
 			"nodes n scenario partition loss duration": "run a scenario, as in `heartbeat simulate run halves --set nodes=5`",
 		}),

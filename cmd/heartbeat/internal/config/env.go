@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/usertext/setting"
 	"heartbeat/gossip/usertext"
 )
 
@@ -40,6 +41,10 @@ func environment(env []string) ([]assignment, []Problem) {
 			continue
 		}
 		source := "environment variable " + name
+		if err := setting.Removed(name); err != nil {
+			problems = append(problems, Problem{Source: source, Err: err})
+			continue
+		}
 		key, ok := byEnv[name]
 		if !ok {
 			// Compared without the prefix, which would make all names alike.

@@ -7,6 +7,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"heartbeat/gossip"
+	"heartbeat/gossip/usertext/setting"
 	"heartbeat/gossip/usertext"
 	"heartbeat/gossip/usertext/yamltext"
 )
@@ -44,6 +45,8 @@ type reader struct {
 func (r *reader) section(what, prefix string, node *yaml.Node) {
 	r.Fields(what, prefix, node, func(name string, key, value *yaml.Node) {
 		switch d, isSetting := Lookup(name); {
+		case setting.Removed(name) != nil:
+			r.Wrong(key, "%v", setting.Removed(name))
 		case strings.Contains(key.Value, "."):
 			r.Wrong(key, "key %q: keys are nested, not dotted: write %s", key.Value, nested(key.Value))
 		case isSetting:

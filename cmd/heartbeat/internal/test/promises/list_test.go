@@ -60,7 +60,7 @@ func keep(t *testing.T, name string, offered []string, broken func(promise strin
 // holds fails for each entry of the file that is broken.
 func holds(t *testing.T, file string, broken func(promise string) error) {
 	t.Helper()
-	advice := "it was released: keep the old form, deprecated if need be"
+	advice := "it was released: keep it, or give the changelog its upgrade step"
 	if filepath.Base(filepath.Dir(file)) == "next" {
 		advice = "it is unreleased: delete the line if the change is intended"
 	}

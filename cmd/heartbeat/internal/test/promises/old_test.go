@@ -32,7 +32,14 @@ import (
 func old(name string) string { return filepath.Join("testdata", "old", name) }
 
 func TestOldConfiguration(t *testing.T) {
-	s, err := config.Resolve(config.Sources{File: old("agent.yaml")})
+	_, err := config.Resolve(config.Sources{File: old("agent.yaml")})
+	if n := strings.Count(fmt.Sprint(err), "was removed: delete it"); n != 5 {
+		t.Errorf("%d settings have an upgrade step, want 5: %v", n, err)
+	}
+	removed := regexp.MustCompile(`(?m)^  (witnesses|quorum|controls|patience|patience_max): .*\n`)
+	upgraded := filepath.Join(t.TempDir(), "agent.yaml")
+	write(t, upgraded, removed.ReplaceAll(read(t, old("agent.yaml")), nil))
+	s, err := config.Resolve(config.Sources{File: upgraded})
 	if err != nil {
 		t.Fatal(err)
 	}
