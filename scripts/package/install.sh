@@ -99,16 +99,10 @@ fi
 put 644 "$doc/docker-compose.yml" cat docker-compose.yml
 put 644 "$doc/Dockerfile" scripts/package/dockerfile.sh
 put 644 "$doc/CHANGELOG.md" sed 's,](docs/,](,g' CHANGELOG.md
-# The .deb must contain every path of the earlier package: see nfpm.yaml.
+# The units and the sample configuration name these pages at the top.
 for page in alerts.yaml configuration.md heartbeat.yaml; do
 	put 644 "$doc/$page" cat "docs/reference/$page"
 done
-# Earlier packages have these pages at the top, and their messages and units name them there.
-for page in start/install start/tutorial operate/upgrade features/{consul,lead,postgres,services,sessions,tasks,traffic}; do
-	put 644 "$doc/${page#*/}.md" echo "This page is now [$page.md]($page.md)."
-done
-put 644 "$doc/simulate.md" echo "This page is now [simulate/scenarios.md](simulate/scenarios.md)."
-put 644 "$doc/deciding.md" echo "This page is now [start/how-it-works.md](start/how-it-works.md)."
 put 644 "$prefix/share/heartbeat/agent.yaml" adapted scripts/package/agent.yaml
 
 # The configuration is a copy, which is the operator's: changed, it outlives the program.
