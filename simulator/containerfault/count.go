@@ -11,7 +11,7 @@ import (
 )
 
 // report is a line that a helper prints whenever its content has changed, after each order, and when it exits. So the
-// last line of its log is the current one. Helpers up to 0.11.0 print only Dropped, and only if it is not 0.
+// last line of its log is the current one.
 type report struct {
 	Dropped uint64 `json:"dropped"`
 	// Packets have met the faults. It is nil if the kernel cannot count them.

@@ -90,7 +90,7 @@ func (e *fakeEngine) attach(w http.ResponseWriter, name string) {
 		e.mu.Lock()
 		if o.Step == e.failAt && strings.HasSuffix(name, "-2") {
 			reply = "no nftables\n"
-		} else if o.Step == stepPrepareExtended || o.Step == stepPrepareOutbound { // as from the helper of 0.10.0
+		} else if o.Step == stepPrepareOutbound { // as from the helper of 0.12.0
 			reply = fmt.Sprintf("heartbeat: unknown step %q: use an image of the same heartbeat version\n", o.Step)
 		} else if o.Step == stepSweep {
 			e.swept++
@@ -163,7 +163,7 @@ func TestApplyIsAllOrNothing(t *testing.T) {
 		{"b", stepPrepare, "no fault was applied: b: the helper failed: no nftables", 0, 0},
 		{"b", stepApply, "rolled back: b: the helper failed: no nftables", 1, 0},
 		{"looping", "start", "looping: the container exited before it got its rules: see `docker logs`", 0, 0},
-		{HostName, "", "the image image is too old for @host", 0, 0},
+		{HostName, "", "the image image does not support this fault", 0, 0},
 		{"onhost", "", "uses the host's network", 0, 0},
 		{"guest", "", "uses the host's network", 0, 0},
 		{"stopped", "", "is not running", 0, 0},
@@ -182,12 +182,5 @@ func TestApplyIsAllOrNothing(t *testing.T) {
 			t.Errorf("%+v: %v, with %d sides applied and %d helpers left", c, err, e.applied, len(e.helpers))
 		}
 		e.mu.Unlock()
-		if c.left == 0 {
-			continue
-		}
-		r.Ports = []uint16{7946}
-		if _, err := host.Apply(t.Context(), r, "old"); !strings.Contains(fmt.Sprint(err), "the image old is too old for --port") {
-			t.Errorf("with a port and an old image: %v", err)
-		}
 	}
 }
