@@ -4,7 +4,7 @@ let reportFailed = false, reportDue = 0, reportAsked = 0, allWork = false;
 const activity = new Map(); // events about services, leads and announcements, by ID
 const MAX_ACTIVITY = 5000, PROBLEMS_PER_CODE = 3, WORK_ROWS = 12;
 // A simulation is not asked: the requests would be traffic that the scenario does not have.
-const hasStatus = () => can('status') && simulated === false;
+const hasStatus = () => !!info && simulated === false;
 
 // Each request makes the agent ask every member, so a large cluster and a hidden tab are asked less often.
 async function pollStatus() {
@@ -62,7 +62,7 @@ const isFailover = e => e.fields.state === 'acquired' && !['first', 'released', 
 
 // The headline when all members are up but that is not the whole truth; otherwise ''.
 function statusHeadline() {
-  if (simulated || info && !can('status')) return '';
+  if (simulated) return '';
   if (reportFailed) return 'The cluster’s status is unknown';
   if (!report) return 'Checking the cluster…';
   if (report.ok) return '';
@@ -82,9 +82,6 @@ function problems() {
     const shown = list.length > PROBLEMS_PER_CODE + 1 ? list.slice(0, PROBLEMS_PER_CODE) : list;
     items.push(...shown.map(p => (inHeadline(p.message) && p.command ? {...p, message: 'Next:'} : p)));
     if (shown !== list) items.push({...list[0], message: list.length - shown.length + ' more like this', command: 'heartbeat status --format json', run_on: ''});
-  }
-  if (info && simulated === false && !can('status')) {
-    items.push({severity: 'unknown', code: 'old_agent', message: 'this agent is too old to report problems, so the page shows only members'});
   }
   const suggested = new Set();
   items.forEach((p, i) => { // a command appears once
