@@ -288,7 +288,7 @@ func (c *Core) takeSigns(r *row, in Findings) {
 		c.addAccepted(r, from, in.AcceptedAfter, SourceInbound)
 	}
 	for _, name := range in.Hearers {
-		if name == r.suspicion.accepted.from { // relayed by an older version, which cannot tell the two apart
+		if name == r.suspicion.accepted.from { // it is listed for the connection, and has received no packet
 			continue
 		}
 		if by := c.witness(r, name); by != nil && by.fact.state == Alive {

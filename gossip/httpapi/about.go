@@ -9,7 +9,7 @@ import (
 type MemberAbout struct {
 	// Version is the program's; empty when the member does not say.
 	Version string `json:"version"`
-	// Features are the member's capabilities that older releases lack; never null.
+	// Features are the member's capabilities; never null.
 	Features []string `json:"features"`
 	// API is the address of the member's HTTP API for other hosts. Without a host, it means the member's own address.
 	// It is absent if the API is local only.

@@ -51,7 +51,7 @@ type SessionRenewal struct {
 	// Unknown are sessions that are not open at this node. The response also lists those of Reopen here, for programs
 	// that read only this field. Client.RenewSessions removes them.
 	Unknown []string `json:"unknown"`
-	// Reopen are sessions that were renewed, but need a new epoch. Only agents up to 0.9.0 list any.
+	// Reopen is always empty.
 	Reopen []string `json:"reopen,omitempty"`
 }
 

@@ -18,7 +18,7 @@ type Why struct {
 	JournalSince time.Time `json:"journal_since"`
 	// Story is the explanation as text, with one or two sentences per element. The first gives the state and its cause.
 	Story []string `json:"story"`
-	// Steps tell the member's latest episode, oldest first. Releases up to 0.10.0 have none.
+	// Steps tell the member's latest episode, oldest first.
 	Steps []Step `json:"steps,omitempty"`
 	// Present is the result of a probe for this request. It is absent if the member is alive, or the node cannot probe.
 	Present *Present `json:"present,omitempty"`

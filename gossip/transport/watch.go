@@ -35,7 +35,7 @@ type watches struct {
 func (t *Transport) SetWatchEnded(ended func()) { t.watches.ended.Store(&ended) }
 
 // Watch holds an idle connection to another Transport until it ends or ctx does. It returns an error only if it cannot
-// connect within the timeout. Older releases reject the connection and log a warning.
+// connect within the timeout. Plain memberlist rejects the connection and logs an error.
 func (t *Transport) Watch(ctx context.Context, addr netip.AddrPort, timeout time.Duration) error {
 	head, err := memberlist.AddLabelHeaderToPacket([]byte{msgWatch}, t.cfg.Label)
 	if err != nil {

@@ -54,7 +54,7 @@ func (a *AskBoards) validate() error {
 }
 
 // BoardsSum is a checksum of a node's boards of all live members. It is piggybacked on pings and acks as a separate
-// message, because older releases reject a longer ack payload.
+// message, because the ack's payload has a fixed length.
 type BoardsSum struct {
 	From uint32 // the lower half of the hash of the sender's name
 	Sum  uint32

@@ -7,7 +7,7 @@ import (
 )
 
 // Checkup is a request of `heartbeat doctor`, or the response to one. It is an extra field of a ping and of its ack, so
-// memberlist and older agents ignore it and send a plain ack.
+// plain memberlist ignores it and sends a plain ack.
 type Checkup struct {
 	// Size is the length of the field, with padding. A response is as long as its request: that tests the MTU in both
 	// directions, and makes the exchange useless for amplification.

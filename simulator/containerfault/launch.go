@@ -123,7 +123,7 @@ func (h *Host) adopt(ctx context.Context, p *Partition) {
 	p.sides = make([]side, len(p.Targets))
 	_ = p.each(func(i int) error {
 		attached, err := h.attach(ctx, p.helperName(i)) // it may be gone
-		restarted := p.Targets[i].Late > 0              // only the waiting command has the counts of earlier helpers
+		restarted := p.Targets[i].Late > 0              // only the waiting command has the counts from before the restart
 		p.sides[i] = side{helper: attached, applied: true, tally: tally{incomplete: err != nil || restarted}}
 		return nil
 	})

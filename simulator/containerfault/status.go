@@ -75,7 +75,7 @@ func (h *Host) Check(ctx context.Context, p *Partition) (Status, error) {
 			line, _ = h.docker.LastLine(ctx, o.helper.ID) // Heal has the counts in any case
 		}
 		tallies[i] = tallyOf(parseReport(line))
-		if t.Late > 0 { // only the waiting command has the counts of earlier helpers
+		if t.Late > 0 { // only the waiting command has the counts from before the restart
 			tallies[i].incomplete = true
 		}
 	}

@@ -376,7 +376,7 @@ fields:
     member: Absent if only the journal knows the member.
     journal_since: Start of the journal about this member. Earlier events are not included.
     story: A human-readable explanation, one statement per line. The first gives the state and its cause.
-    steps: The member's latest episode, oldest first. Absent if there is none, and in releases up to 0.10.0.
+    steps: The member's latest episode, oldest first. Absent if there is none.
     case: The latest accusation and its outcome, if any.
     rules: How an accusation would be judged now. Absent if `member` is.
     evidence: Journal entries about the member, oldest first.
@@ -709,7 +709,7 @@ fields:
     reason: A human-readable description.
     to: With `asked`, the requested successor.
     cause: With `waiting`, one of `no_voters`, `no_quorum`, `held`, `expiring`, `not_eligible`, `full` and `old_voters`
-      (`lease`, `priority`, `preempt` and `eligible` need all voters to be upgraded).
+      (only from an agent of 0.12.0, while it has not heard from every voter).
     previous: With `held` and `renewed`, the previous leader, if the voters know one. It can be this node.
     released: The previous leader stopped its work and released the lead, so it needs no fencing.
     unfenced: No previous leader is known, and the last holder released the lead before its fence succeeded. Fencing is
@@ -754,7 +754,7 @@ fields:
     active: Those whose clients were active.
   SessionRenewal:
     unknown: IDs to open again. They are not open on this node, or need a new epoch.
-    reopen: Those of them that were renewed, and only need a new epoch. Only agents up to 0.9.0 list any.
+    reopen: Always absent.
   SessionsUnknown:
     unknown: IDs that are not open on this node.
   SessionBatch:

@@ -44,8 +44,7 @@ const (
 // wire.Boards.Lacks.
 var marker = board.HashName("")
 
-// partialMarker is added to that response by a member that is still waiting for its own. Releases up to 0.5.0 ignore
-// it.
+// partialMarker is added to that response by a member that is still waiting for its own.
 var partialMarker = board.HashName("\x00")
 
 // Joining records that the node is about to learn of members, and will know them before their boards.

@@ -39,8 +39,8 @@ const (
 	// minPacketSize is the lower bound of gossip.packet_size.
 	minPacketSize = 1024
 
-	upgradeFix = "upgrade that member, or use a seed that runs this release"
-	lossFix    = "remove the packet loss, and try again"
+	plainFix = "use a heartbeat agent as the seed"
+	lossFix  = "remove the packet loss, and try again"
 )
 
 // report merges the findings that differ only in their peer, for which a message has a placeholder.
@@ -298,7 +298,7 @@ func (e *evidence) judgePaths(h *Host, p *peer, add adder) {
 	case tcpIn:
 		add("tcp", OK, "", "works to and from PEER")
 	case p.checkup == nil:
-		add("tcp", Unchecked, upgradeFix, "outgoing TCP works; the release on PEER cannot test incoming TCP")
+		add("tcp", Unchecked, plainFix, "outgoing TCP works; plain memberlist on PEER cannot test incoming TCP")
 	case p.loss.explainsTCP():
 		add("tcp", Unchecked, lossFix, "incoming TCP from PEER did not succeed, which the packet loss can explain")
 	default:
@@ -333,7 +333,7 @@ func (p *peer) judgeMTU(h *Host, add adder) {
 		add("mtu", OK, "", "packets of %d bytes pass to and from PEER", h.PacketSize)
 	}
 	if p.largest == h.PacketSize && p.checkup == nil {
-		add("mtu", Unchecked, upgradeFix, "outgoing packets of %d bytes pass; the release on PEER cannot test incoming ones",
+		add("mtu", Unchecked, plainFix, "outgoing packets of %d bytes pass; plain memberlist on PEER cannot test incoming ones",
 			h.PacketSize)
 	}
 }
@@ -343,7 +343,7 @@ func (p *peer) judgeClock(add adder) {
 	switch {
 	case !p.udp:
 	case p.checkup == nil:
-		add("clock", Unchecked, upgradeFix, "the release on PEER does not report its time")
+		add("clock", Unchecked, plainFix, "plain memberlist on PEER does not report its time")
 	case p.skew.Abs()-p.rtt/2 > maxSkew:
 		add("clock", Problem, "synchronize both hosts with NTP (see timedatectl); scheduled jobs and session epochs depend on it",
 			"this host's clock is %v %s that of PEER", p.skew.Abs().Round(100*time.Millisecond),

@@ -133,10 +133,6 @@ func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map
 				m.requests.Add(1)
 				m.send(member, request(round, member))
 			}
-			// Releases up to 0.6.0 respond through a relay only if the request came that way.
-			if known, _ := m.host.View().Member(member); round.Overdue && known.Via != "" {
-				m.relay(known.Via, member, request(round, member))
-			}
 		},
 	})
 	maps.DeleteFunc(responses, func(_ string, r response) bool { return !r.Response || r.Busy })

@@ -27,7 +27,7 @@ const (
 	sweepRest     = 10 * time.Second
 )
 
-// cutNotice is shorter than a hint, so older releases ignore it.
+// cutNotice is shorter than a hint, which tells the two apart.
 const cutNotice = "c"
 
 // sweeper is the state of the sweeps.

@@ -14,7 +14,7 @@ var _ = component.DeclareProblems(map[string]component.ProblemType{
 		Command: "heartbeat config show", RunOn: "$node"},
 })
 
-// otherTimings finds the members whose timing is not the most common one. Older releases report none.
+// otherTimings finds the members whose timing is not the most common one.
 func otherTimings(self, own string, reports map[string]*message) (findings []Finding) {
 	members := map[string][]string{own: {self}}
 	for member, report := range reports {

@@ -69,7 +69,7 @@ func failures(d task.Declared) (found []component.Problem) {
 }
 
 // leadConflict compares the hosts of a job by their run times. It falls back to the declarations' text if a host has
-// none for the same year, such as one with an older runner.
+// none for the same year.
 func leadConflict(d task.Declared) []component.Problem {
 	running := slices.DeleteFunc(slices.Clone(d.Hosts), func(h task.Host) bool { return h.Stopped })
 	var timed task.Declared

@@ -10,8 +10,7 @@ import (
 // ErrRestart is the cause of Run's context if the agent is started again at once.
 var ErrRestart = errors.New("the agent is restarting")
 
-// restartSignalVariable set to SIGINT makes that signal a restart too. The systemd unit needs that, because it may
-// restart an agent of 0.6.0 or earlier, which ignores SIGUSR2. Those also reject unknown HEARTBEAT_ variables.
+// restartSignalVariable set to SIGINT makes that signal a restart too. Installed systemd units set it.
 const restartSignalVariable = "RESTART_KILL_SIGNAL"
 
 // WithRestartSignal returns a context that ends with parent, or with the cause ErrRestart at a restart signal.

@@ -28,7 +28,7 @@ func (a *agent) lookAfterServices(file stateFile, self, dirOwner storeHeader) {
 		storeHeader
 		services.Kept
 	}
-	renamed := false // the file has former names, which an earlier release would not accept
+	renamed := false // the file has former names, of which the identity remembers only a few
 	a.savers.services = newSaver(&file, func(bool) bool {
 		kept, changed := a.services.Snapshot()
 		return !changed && !renamed || file.save(seal(servicesKind, servicesVersion, saved{self, kept}))

@@ -67,7 +67,7 @@ func (a *app) undoBeat(ctx context.Context, api *httpapi.Client, id string) erro
 	}
 	err := api.ClearTTL(ctx, id)
 	if e, ok := errors.AsType[*httpapi.APIError](err); ok && e.Status == http.StatusBadRequest {
-		return refused // no beat added a check, or the agent is too old to remove it
+		return refused // no beat added a check
 	}
 	if err != nil {
 		return err

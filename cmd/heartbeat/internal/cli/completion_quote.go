@@ -25,7 +25,7 @@ func writerFor(shell string) func(candidate string) (text string, ok bool) {
 	case "powershell":
 		return func(candidate string) (string, bool) { return forPowerShell(candidate), true }
 	}
-	// The script of an earlier release, which may put it into the line as it is.
+	// An unknown shell may put it into the line as it is.
 	return func(candidate string) (string, bool) { return candidate, !strings.ContainsFunc(candidate, isSpecial) }
 }
 

@@ -71,7 +71,7 @@ func (a *app) partitions(ctx context.Context, c *cli.Command) error {
 	}
 	finding := partition.Diagnose(views)
 	if finding.Kind != partition.Complete && finding.Kind != partition.Separate {
-		// Without the status, as from an older agent, the finding rests on the views alone and says so.
+		// Without the status, the finding rests on the views alone and says so.
 		if status, err := apis[first].Status(ctx); err == nil {
 			finding = finding.With(status)
 		}

@@ -38,7 +38,7 @@ var id = sync.OnceValue(func() string {
 	}
 	id := strings.TrimSpace(string(text))
 	if offset() != 0 {
-		id += "-host" // older releases include the offset, and must not take this clock for theirs
+		id += "-host" // Kept for 0.12.0, which compares this name with its own
 	}
 	return id
 })

@@ -27,7 +27,7 @@ type Task struct {
 	Kind      string   `codec:"k"`
 	Addresses []string `codec:"a,omitempty"`
 	Schedule  string   `codec:"s,omitempty"`
-	RunTimes  string   `codec:"r,omitempty"` // "YEAR:HASH" of the job's computed run times; 0.4.0 sends none
+	RunTimes  string   `codec:"r,omitempty"` // "YEAR:HASH" of the job's computed run times
 	HostZone  string   `codec:"z,omitempty"` // the host's time zone, if the schedule names none
 	OwnLimit  bool     `codec:"o,omitempty"` // the job's recorded limit decides when it is overdue, not its schedule
 

@@ -8,7 +8,7 @@ import (
 )
 
 // A leader that fences says so in its claims until it has finished. If it loses the lead before that, its successor
-// inherits the nodes that it had to fence. None of this bears on the lease, so voters of earlier releases may drop it.
+// inherits the nodes that it had to fence. None of this bears on the lease.
 //
 // A leader that does not fence passes on all its predecessors. That begins with a lead's first leader that fences, or
 // turning fencing on would power off every host that has ever crashed with the lead.

@@ -45,7 +45,7 @@ const (
 var unknownTexts = map[string]string{
 	ReasonStopped:      "not running (the host refuses packets); this is not a network problem",
 	ReasonUnreachable:  "no sign of life: crashed, paused, cut off or unable to send; if running, run `heartbeat links` there",
-	ReasonNoReport:     "no report (unreachable, older release or plain memberlist); links are measured only from other members",
+	ReasonNoReport:     "no report (unreachable or plain memberlist); links are measured only from other members",
 	ReasonUnmeasured:   "no link has been measured yet; use --probe",
 	ReasonInconclusive: "running, but did not answer a recent test; use --probe to test again",
 	ReasonUnfinished:   "not all links were tested in time, because failure detection goes first or many links are bad",

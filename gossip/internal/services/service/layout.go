@@ -23,8 +23,8 @@ const (
 // ErrLimit means that a node has no room for an instance.
 var ErrLimit = errors.New("the node's service limit is reached")
 
-// Layout assigns a node's instances to gossiped entries. While there is room, an instance has an entry to itself, in
-// the format that all releases read. The others share pages. Exported methods leave their receiver unchanged.
+// Layout assigns a node's instances to gossiped entries. While there is room, an instance has an entry to itself.
+// The others share pages. Exported methods leave their receiver unchanged.
 type Layout []*Entry
 
 // Entry is one gossiped entry. It is immutable.
@@ -85,13 +85,13 @@ func (l Layout) Put(b Body, room int) (Layout, error) {
 	return l.Remove(b.Key()).pack(b).Shrink(room)
 }
 
-// encodeSingle returns nil if the instance needs a page: it is too large, or an older release would misroute it.
+// encodeSingle returns nil if the instance goes into a page: it is large, or has an address, UDP or a weight of 0.
 func encodeSingle(b Body) []byte {
 	if b.Host != "" || b.UDP || b.ZeroWeight || len(b.Tags) > maxSingleTags {
 		return nil
 	}
 	single, err := Encode(b)
-	if err != nil && b.State.Serves() { // a long warning must not hide it from older releases
+	if err != nil && b.State.Serves() { // a long warning does not move it into a page
 		b.Reason = ""
 		single, _ = Encode(b)
 	}
@@ -117,7 +117,7 @@ func (l Layout) Remove(id string) Layout {
 // Shrink moves instances into pages until at most room entries are in use.
 func (l Layout) Shrink(room int) (Layout, error) {
 	for len(l) > room {
-		b, found := l.leastVisible()
+		b, found := l.lastSingle()
 		if !found {
 			return l.repack(room)
 		}
@@ -126,20 +126,14 @@ func (l Layout) Shrink(room int) (Layout, error) {
 	return l, nil
 }
 
-// leastVisible picks the single instance to move into a page. Older releases show one instance of a service per node,
-// so further ones go first.
-func (l Layout) leastVisible() (b Body, found bool) {
-	names := make(map[string]bool)
-	for _, e := range l {
-		if e.single == nil {
-			continue
+// lastSingle returns the last instance that has an entry to itself.
+func (l Layout) lastSingle() (b Body, found bool) {
+	for _, e := range slices.Backward(l) {
+		if e.single != nil {
+			return e.Bodies[0], true
 		}
-		if b, found = e.Bodies[0], true; names[b.Name] {
-			break
-		}
-		names[b.Name] = true
 	}
-	return b, found
+	return Body{}, false
 }
 
 // repack fills pages from scratch, which closes the gaps that removals have left.

@@ -13,7 +13,7 @@ func Order(instances []Instance, key string) {
 	score := make(map[identity]float64, len(instances))
 	for _, i := range instances {
 		name := i.Member.Name
-		if i.Key() != i.Name { // an instance without an ID keeps the keys that it has in older releases
+		if i.Key() != i.Name { // all nodes must derive the same keys, so this form cannot change
 			name += "\x00" + i.ID
 		}
 		score[identity{i.Member.Name, i.ID}] = lot(key, name, i.Weight)

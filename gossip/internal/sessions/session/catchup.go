@@ -12,7 +12,7 @@ import (
 const (
 	// seeOthers is how long a node waits before it asks: it may see only some of the others at first, and they may be about to tell something.
 	seeOthers = time.Second
-	// learnWithin is when it stops waiting for those that do not answer: older versions never do.
+	// learnWithin is when it stops waiting for those that do not answer: plain memberlist never does.
 	learnWithin = 3 * time.Second
 	askAgain    = 300 * time.Millisecond
 	// mostTold bounds an answer: it fits into a letter.

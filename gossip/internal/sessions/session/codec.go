@@ -34,8 +34,8 @@ const (
 	earlierShard             // replaces the shard in all of owner.earlier
 	revocations              // added to Copies.revoked
 	noRevocations            // the owner has confirmed all
-	furtherShard             // follows an earlierShard, with another run; releases up to 0.5.0 skip it
-	mergedShard              // added to Copies.merged; they skip it too
+	furtherShard             // follows an earlierShard, with another run
+	mergedShard              // added to Copies.merged
 )
 
 // encoder appends records to a buffer.

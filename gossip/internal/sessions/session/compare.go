@@ -8,7 +8,7 @@ import (
 
 // A replica misses changes while it is paused or its link to the owner is cut. So while an owner is down, each replica
 // compares versions with the current replicas of its shards, and the newer copy goes to the other side. A release does
-// not wait for the answers: the other replica may be down too, or run 0.4.0.
+// not wait for the answers: the other replica may be down too.
 
 const compareAgain = time.Second
 

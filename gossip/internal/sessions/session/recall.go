@@ -95,7 +95,7 @@ func (c *Copies) Back(now time.Time, name string, l *Letter) {
 		}
 	}
 	for _, e := range o.earlier {
-		if l.RecallRun != 0 && l.RecallRun != e.run { // releases up to 0.5.0 do not name the run
+		if l.RecallRun != 0 && l.RecallRun != e.run {
 			continue
 		}
 		for _, back := range l.Back {

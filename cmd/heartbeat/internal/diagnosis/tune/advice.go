@@ -203,7 +203,7 @@ func (in Input) noteMeasurements(note func(string, ...any)) {
 			in.Node, seconds(own))
 	}
 	if len(in.Unknown) > 0 {
-		note("No measurements from %s: failed, unreachable or running an older release.", some(in.Unknown))
+		note("No measurements from %s: failed, unreachable or plain memberlist.", some(in.Unknown))
 	}
 	if slices.ContainsFunc(in.Events, func(ev Event) bool { return ev.Gap }) {
 		note("The history of %s has gaps, from restarts or lost events. Failures in them are missing.", in.Node)

@@ -74,7 +74,7 @@ func OfSession(ev httpapi.SessionEvent) HookEvent {
 	o.add("AT", ev.At.Format(time.RFC3339Nano))
 	o.add("NAME", ev.Node)
 	o.add("EPOCH", strconv.FormatUint(uint64(ev.Epoch), 10))
-	// A release compares these with the application's records, so they are exact. Only an old agent accepts a NUL.
+	// A release compares these with the application's records, so they are exact. Only a stored note can have a NUL.
 	o.Env = append(o.Env, config.EventPrefix+"SESSION="+ev.ID, config.EventPrefix+"NOTE="+strings.ReplaceAll(ev.Note, "\x00", "\uFFFD"))
 	return o
 }
