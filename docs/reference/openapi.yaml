@@ -2729,7 +2729,7 @@ components:
           description: Present if leaders before `previous` must be fenced too.
         cause:
           description: With `waiting`, one of `no_voters`, `no_quorum`, `held`, `expiring`, `not_eligible`, `full`
-            and `old_voters` (`lease`, `priority`, `preempt` and `eligible` need all voters to be upgraded).
+            and `old_voters` (only from an agent of 0.12.0, while it has not heard from every voter).
           type: string
         clock:
           description: Identifies the boot that this clock counts from. A client on another host cannot use the
@@ -4423,8 +4423,7 @@ components:
     SessionRenewal:
       properties:
         reopen:
-          description: Those of them that were renewed, and only need a new epoch. Only agents up to 0.9.0 list
-            any.
+          description: Always absent.
           items:
             type: string
           type: array
@@ -4933,8 +4932,7 @@ components:
           - $ref: '#/components/schemas/Rules'
           description: How an accusation would be judged now. Absent if `member` is.
         steps:
-          description: The member's latest episode, oldest first. Absent if there is none, and in releases up to
-            0.10.0.
+          description: The member's latest episode, oldest first. Absent if there is none.
           items:
             $ref: '#/components/schemas/Step'
           type: array
