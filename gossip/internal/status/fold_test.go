@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"heartbeat/gossip/internal/component"
-	"testing/synctest"
 )
 
 func TestNoKindCrowdsOutAnother(t *testing.T) {
