@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"heartbeat/gossip/internal/base/atomicfile"
+	"heartbeat/gossip/diskfile/atomicfile"
 	"heartbeat/gossip/internal/election/lead"
 )
 

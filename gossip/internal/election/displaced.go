@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"heartbeat/gossip/internal/base/atomicfile"
+	"heartbeat/gossip/diskfile/atomicfile"
 	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/internal/election/lead"
 )

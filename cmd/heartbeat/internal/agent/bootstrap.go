@@ -12,6 +12,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip"
+	"heartbeat/gossip/diskfile/atomicfile"
 	"heartbeat/gossip/usertext/words"
 	"heartbeat/membership"
 )
@@ -101,7 +102,7 @@ func (a *agent) notAlive(names []string) []string {
 func (a *agent) usePermit() bool {
 	err := os.Remove(a.dir.file(BootstrapPermit))
 	if err == nil {
-		err = gossip.SyncDir(a.dir.path)
+		err = atomicfile.SyncDir(a.dir.path)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		a.log.Error().Err(err).Msg("cannot delete the bootstrap permit, so this agent does not bootstrap voters")

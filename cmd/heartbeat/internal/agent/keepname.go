@@ -10,6 +10,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
+	"heartbeat/gossip/diskfile/atomicfile"
 )
 
 // A recreated container has its old data directory under a new host name, and so does a clone of a machine image. Only
@@ -94,7 +95,7 @@ func (f *stateFile) reclaim(use func() error) error {
 			continue
 		}
 		if use() == nil {
-			f.log.Info().Str("file", name).AnErr("sync", gossip.SyncDir(f.dir.path)).
+			f.log.Info().Str("file", name).AnErr("sync", atomicfile.SyncDir(f.dir.path)).
 				Msgf("restored %s that were set aside under another node name", f.content)
 			return nil
 		}

@@ -10,6 +10,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip"
+	"heartbeat/gossip/diskfile/atomicfile"
 )
 
 // lossCheckTime is how often the agent checks whether a loss was acknowledged, while there is one.
@@ -47,7 +48,7 @@ func (l *lineage) markDeleted() {
 		if !slices.Contains(l.last.Files, name) || f.isThere() {
 			continue
 		}
-		err := gossip.WriteFileAtomic(asideName(f.dir.file(name)), []byte(name+" was deleted\n"), 0o600)
+		err := atomicfile.Write(asideName(f.dir.file(name)), []byte(name+" was deleted\n"), 0o600)
 		if err != nil {
 			l.now.Files = append(l.now.Files, name) // the next start tries again
 		}

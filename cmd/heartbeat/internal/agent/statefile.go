@@ -13,7 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"heartbeat/gossip"
+	"heartbeat/gossip/diskfile/atomicfile"
 	"heartbeat/gossip/wire"
 )
 
@@ -123,7 +123,7 @@ func (f *stateFile) setAside(path string, cause error) {
 	if err != nil && f.lost != "" && f.losses != nil {
 		f.losses.files.Store(f.name, loss{file: *f, inPlace: true})
 	}
-	if err := errors.Join(err, gossip.SyncDir(f.dir.path)); err != nil {
+	if err := errors.Join(err, atomicfile.SyncDir(f.dir.path)); err != nil {
 		f.log.Warn().AnErr("cause", cause).Err(err).Str("file", path).
 			Msgf("%s cannot be used, and their file cannot be set aside: %s", f.ofLastRun, f.without)
 		return
@@ -147,7 +147,7 @@ func (f *stateFile) remove() {
 	if f.dir == nil || !f.isThere() {
 		return
 	}
-	if err := errors.Join(os.Remove(f.dir.file(f.name)), gossip.SyncDir(f.dir.path)); err != nil {
+	if err := errors.Join(os.Remove(f.dir.file(f.name)), atomicfile.SyncDir(f.dir.path)); err != nil {
 		f.log.Warn().Err(err).Msgf("cannot remove %s: after a crash they would be restored again", f.ofLastRun)
 	}
 }

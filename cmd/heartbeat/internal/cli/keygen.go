@@ -14,6 +14,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/gossip"
+	"heartbeat/gossip/diskfile/atomicfile"
 	"heartbeat/gossip/httpapi"
 )
 
@@ -142,7 +143,7 @@ func (a *app) writeSecret(path, what string, ifMissing bool, write func(string) 
 
 // writeNew creates a file for its owner alone. A file that is there already is
 // left as it is.
-func writeNew(path, text string) error { return gossip.CreateFileAtomic(path, []byte(text), 0o600) }
+func writeNew(path, text string) error { return atomicfile.Create(path, []byte(text), 0o600) }
 
 // write replaces the copy. Its directory may be the other user's, so the owner is set through the descriptor.
 func (c tokenCopy) write(text string) error {

@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"heartbeat/gossip/internal/base/atomicfile"
+	"heartbeat/gossip/diskfile/atomicfile"
 )
 
 // Store keeps a voter's state, a few kB, as two copies in one file. It is not safe for concurrent use.

@@ -17,6 +17,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip"
+	"heartbeat/gossip/diskfile/atomicfile"
 )
 
 // ErrKeyring is the error for a Keyring that the agent would refuse.
@@ -133,7 +134,7 @@ func (h *Host) createForAgent(path string, data []byte) error {
 		err = os.Link(f.Name(), path)
 	}
 	if err == nil {
-		if err = gossip.SyncDir(h.DataDir); err != nil {
+		if err = atomicfile.SyncDir(h.DataDir); err != nil {
 			err = errors.Join(err, os.Remove(path))
 		}
 	}
