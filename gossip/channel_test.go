@@ -99,7 +99,7 @@ func (c *filtered) lead(node int, name string, limit time.Duration) *Lead {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), limit)
 	defer cancel()
-	l, err := c.nodes[node].Lead(ctx, name)
+	l, err := c.nodes[node].Campaign(ctx, name, CampaignOptions{Grace: time.Nanosecond})
 	c.must(err)
 	return l
 }

@@ -15,7 +15,7 @@ func TestLeadInVirtualTime(t *testing.T) {
 	onMachines(t, func(t *testing.T, m *machines) {
 		ctx := t.Context()
 		take := func(node int) *gossip.Lead {
-			l, err := m.nodes[node].Lead(ctx, "db")
+			l, err := m.nodes[node].Campaign(ctx, "db", gossip.CampaignOptions{Grace: time.Nanosecond})
 			if err != nil {
 				t.Fatal(err)
 			}

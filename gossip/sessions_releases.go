@@ -17,8 +17,8 @@ var ErrSessionStoreUnusable = sessions.ErrStoreUnusable
 const storeCloseTime = 15 * time.Second
 
 // OpenSessionStore restores sessions, pending releases and replicas from a file, and commits every change to it until
-// Close: opens and closes before they return, and the others within about 200 ms. Call it before Join. It replaces
-// SaveSessions and RestoreSessions. The file is created with the first change.
+// Close: opens and closes before they return, and the others within about 200 ms. Call it before Join. The file is
+// created with the first change.
 func (n *Node) OpenSessionStore(file string) error {
 	if err := n.detector.Begin(); err != nil {
 		return err

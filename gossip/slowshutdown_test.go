@@ -63,7 +63,7 @@ func (b lateBoot) test(t *testing.T, net *gossiptest.Network, files string) {
 	time.Sleep(b.late)
 	r.run(1)
 	time.Sleep(10 * time.Second)
-	if lost, err := r.all[1].KeepAliveSessions(ids, nil); len(lost) > 0 || err != nil {
-		t.Errorf("n2 has lost %d of %d sessions: %v", len(lost), len(ids), err)
+	if renewal, err := r.all[1].RenewSessions(ids, nil); len(renewal.Unknown) > 0 || err != nil {
+		t.Errorf("n2 has lost %d of %d sessions: %v", len(renewal.Unknown), len(ids), err)
 	}
 }

@@ -23,9 +23,6 @@ type Experiment struct {
 	timing oracle.Timing
 }
 
-// Overrides returns the overrides that were applied, in order.
-func (e *Experiment) Overrides() []string { return append([]string(nil), e.set...) }
-
 // options are what this program knows about scenarios.
 var options = scenario.Options{CheckSetting: CheckSetting, Detectors: append(gossip.Detectors(), scenario.Upstream, scenario.Replacement)}
 

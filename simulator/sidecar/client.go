@@ -61,13 +61,6 @@ func (c *Client) Clear(ctx context.Context) (time.Time, error) {
 	return c.do(ctx, 0, http.MethodDelete, "/v1/faults", ClearRequest{Holder: c.holder})
 }
 
-// Faults returns the faults in effect.
-func (c *Client) Faults(ctx context.Context) ([]kernelfault.Active, error) {
-	var out Faults
-	err := c.http.Call(ctx, 0, http.MethodGet, "/v1/faults", nil, &out)
-	return out.Faults, err
-}
-
 // Agent tells what the agent does.
 func (c *Client) Agent(ctx context.Context) (Agent, error) {
 	var out Agent
@@ -108,13 +101,6 @@ func (c *Client) Clock(ctx context.Context) (time.Time, error) {
 	var out Clock
 	err := c.http.Call(ctx, 0, http.MethodGet, "/v1/clock", nil, &out)
 	return out.Now, err
-}
-
-// Capabilities tries what the fault agent's kernel can do.
-func (c *Client) Capabilities(ctx context.Context) ([]kernelfault.Capability, error) {
-	var out Capabilities
-	err := c.http.Call(ctx, 0, http.MethodGet, "/v1/capabilities", nil, &out)
-	return out.Capabilities, err
 }
 
 // Lease refuses changes by anybody but this client's holder for a time, at most

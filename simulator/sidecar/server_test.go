@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -310,4 +311,18 @@ func TestSettings(t *testing.T) {
 	if CheckSettings(many) == nil {
 		t.Error("too many settings are possible")
 	}
+}
+
+// Faults returns the faults in effect.
+func (c *Client) Faults(ctx context.Context) ([]kernelfault.Active, error) {
+	var out Faults
+	err := c.http.Call(ctx, 0, http.MethodGet, "/v1/faults", nil, &out)
+	return out.Faults, err
+}
+
+// Capabilities tries what the fault agent's kernel can do.
+func (c *Client) Capabilities(ctx context.Context) ([]kernelfault.Capability, error) {
+	var out Capabilities
+	err := c.http.Call(ctx, 0, http.MethodGet, "/v1/capabilities", nil, &out)
+	return out.Capabilities, err
 }

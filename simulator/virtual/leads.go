@@ -82,7 +82,8 @@ func (n *node) want(ctx context.Context, g *gossip.Node, killed *atomic.Bool, na
 		}
 	}
 	for {
-		lead, err := g.Lead(ctx, name)
+		// With the shortest grace, a node acts until its lease ends, which is the hardest case for the oracle's checks.
+		lead, err := g.Campaign(ctx, name, gossip.CampaignOptions{Grace: time.Nanosecond})
 		if err != nil {
 			return // the node has been stopped
 		}

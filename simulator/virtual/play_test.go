@@ -326,10 +326,14 @@ func TestLongProbesOutlastARun(t *testing.T) {
 }
 
 func playThrough(ctx context.Context, w *Window, sc *scenario.Scenario, seed uint64, rec engine.Recorder) error {
-	if w == nil {
-		return Play(ctx, sc, seed, rec)
+	s, err := newSetup(sc, seed)
+	if err != nil {
+		if w != nil {
+			close(w.closed)
+		}
+		return err
 	}
-	return w.Play(ctx, sc, seed, rec)
+	return s.play(ctx, rec, w)
 }
 
 func newPlay(sc *scenario.Scenario, seed uint64, rec engine.Recorder) (*play, error) {
