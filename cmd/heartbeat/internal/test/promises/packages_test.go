@@ -13,13 +13,14 @@ import (
 	"testing"
 )
 
-// TestGo pins every importable package, and with them the JSON fields of the HTTP API.
+// TestGo pins the Go names that the manual shows, and the JSON fields of every importable package: those of the HTTP
+// API, of command output and of stored results.
 func TestGo(t *testing.T) {
 	root := repository(t)
 	all := run(t, root, "go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...")
-	public := slices.DeleteFunc(strings.Fields(all), func(p string) bool { return strings.Contains(p+"/", "/internal/") })
+	importable := slices.DeleteFunc(strings.Fields(all), func(p string) bool { return strings.Contains(p+"/", "/internal/") })
 	files := map[string]string{}
-	list := append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, public...)
+	list := append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, importable...)
 	for line := range strings.Lines(run(t, root, "go", list...)) {
 		name, file, _ := strings.Cut(strings.TrimSpace(line), " ")
 		files[name] = file
@@ -27,15 +28,15 @@ func TestGo(t *testing.T) {
 	open := func(path string) (io.ReadCloser, error) { return os.Open(files[path]) }
 	from := importer.ForCompiler(token.NewFileSet(), "gc", open)
 	var pkgs []*types.Package
-	for _, path := range public {
+	for _, path := range importable {
 		pkg, err := from.Import(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		pkgs = append(pkgs, pkg)
 	}
-	offered := goSurface(pkgs, entries(t, lists(t, "go")...))
-	keep(t, "go", offered, compatible(offered))
+	surface := goSurface(pkgs, entries(t, lists(t, "go")...))
+	keep(t, "go", pinned(surface, manualNames(t, root)), compatible(surface))
 }
 
 func TestGoSurfaceTellsBreakingChanges(t *testing.T) {
