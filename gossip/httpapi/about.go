@@ -19,11 +19,7 @@ type MemberAbout struct {
 // about returns what the member tells of itself; nil when it has told nothing, as one
 // that has no services.
 func (s *Server) about(name string) *MemberAbout {
-	node, ok := s.cfg.Node.(interface{ Boards() *gossip.Boards })
-	if !ok {
-		return nil
-	}
-	for _, slot := range node.Boards().Of(name) {
+	for _, slot := range s.cfg.Node.Boards().Of(name) {
 		if slot.Kind != gossip.SlotAbout {
 			continue
 		}

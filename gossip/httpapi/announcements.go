@@ -25,15 +25,7 @@ func (s *Server) announcementsAPI() capability {
 var descAnnouncements = describe("announcements", "Current announcements of all members.")
 
 func (s *Server) collectAnnouncements(m *scrape) {
-	if node, err := s.announcer(); err == nil {
-		m.gauge(descAnnouncements, float64(len(node.Announcements())))
-	}
-}
-
-// AnnouncingNode is an optional extension of Node for announcements.
-type AnnouncingNode interface {
-	Announce(key, text string) error
-	Announcements() []gossip.Announcement
+	m.gauge(descAnnouncements, float64(len(s.cfg.Node.Announcements())))
 }
 
 // Announcement is a text that a member publishes to the cluster.
@@ -57,19 +49,9 @@ type AnnouncementRequest struct {
 	Text string `json:"text"`
 }
 
-func (s *Server) announcer() (AnnouncingNode, error) {
-	if node, ok := s.cfg.Node.(AnnouncingNode); ok {
-		return node, nil
-	}
-	return nil, newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node does not support announcements", "query a heartbeat agent")
-}
-
 func (s *Server) getAnnouncements(w http.ResponseWriter, r *http.Request) error {
-	node, err := s.announcer()
-	if err == nil {
-		writeAnnouncements(w, node)
-	}
-	return err
+	writeAnnouncements(w, s.cfg.Node)
+	return nil
 }
 
 func (s *Server) postAnnouncement(w http.ResponseWriter, r *http.Request) error {
@@ -77,14 +59,10 @@ func (s *Server) postAnnouncement(w http.ResponseWriter, r *http.Request) error 
 	if err := readBody(r, &req); err != nil {
 		return err
 	}
-	node, err := s.announcer()
-	if err != nil {
-		return err
-	}
 	if err := TakeTime(w); err != nil {
 		return err
 	}
-	if err := node.Announce(req.Key, req.Text); err != nil {
+	if err := s.cfg.Node.Announce(req.Key, req.Text); err != nil {
 		if s.cfg.Node.Info().Left {
 			return err
 		}
@@ -93,11 +71,11 @@ func (s *Server) postAnnouncement(w http.ResponseWriter, r *http.Request) error 
 	if err := s.cfg.Persist(r.Context()); err != nil {
 		return NotSaved(err)
 	}
-	writeAnnouncements(w, node)
+	writeAnnouncements(w, s.cfg.Node)
 	return nil
 }
 
-func writeAnnouncements(w http.ResponseWriter, node AnnouncingNode) {
+func writeAnnouncements(w http.ResponseWriter, node Node) {
 	out := Announcements{Announcements: []Announcement{}}
 	for _, a := range node.Announcements() {
 		out.Announcements = append(out.Announcements, toAnnouncement(a))

@@ -86,10 +86,8 @@ func (s *Server) withRoutes(cfg ServiceConfig) ServiceConfig {
 
 // componentOf returns the API of one of the node's components.
 func componentOf[API any](s *Server, feature string) (api API, err error) {
-	if node, ok := s.cfg.Node.(interface{ Component(string) any }); ok {
-		if api, ok := node.Component(feature).(API); ok {
-			return api, nil
-		}
+	if api, ok := s.cfg.Node.Component(feature).(API); ok {
+		return api, nil
 	}
 	return api, newProblem(http.StatusServiceUnavailable, ProblemUnavailable,
 		"this node does not support "+feature, "query a heartbeat agent")

@@ -20,16 +20,11 @@ func (c *Client) Detector(ctx context.Context) (*Detector, error) {
 }
 
 func (s *Server) getDetector(w http.ResponseWriter, _ *http.Request) error {
-	node, ok := s.cfg.Node.(interface{ Setting(string) (string, error) })
-	if !ok {
-		return newProblem(http.StatusServiceUnavailable, ProblemUnavailable, "this node does not report its settings",
-			"query a heartbeat agent")
-	}
 	out := Detector{Settings: map[string]string{}}
 	for _, setting := range gossip.Settings() {
 		switch section, _, _ := strings.Cut(setting.Key, "."); section {
 		case "detector", "probe", "suspicion", "verdict":
-			out.Settings[setting.Key], _ = node.Setting(setting.Key) // the key exists
+			out.Settings[setting.Key], _ = s.cfg.Node.Setting(setting.Key) // the key exists
 		}
 	}
 	WriteJSON(w, out)

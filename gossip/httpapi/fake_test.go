@@ -201,6 +201,14 @@ func (n *fakeNode) RTT(name string) (time.Duration, bool) { d, ok := n.rtt[name]
 func (n *fakeNode) Keyring() *gossip.Keyring              { return n.ring }
 func (n *fakeNode) Watch(uint64) *gossip.Watcher          { panic("the server's watch is replaced in tests") }
 
+func (n *fakeNode) AwaitsReadmission() bool           { return false }
+func (n *fakeNode) Boards() *gossip.Boards            { return new(gossip.Boards) }
+func (n *fakeNode) Component(string) any              { return nil }
+func (n *fakeNode) EndServices(context.Context) error { return nil }
+func (n *fakeNode) Problems() []gossip.Problem        { return nil }
+
+func (n *fakeNode) Setting(key string) (string, error) { return new(gossip.LAN()).Get(key) }
+
 func (n *fakeNode) Journal(name string) []membership.Entry {
 	all := []membership.Entry{
 		{At: t0, Subject: "n3", Kind: membership.EntryJoined, Incarnation: 3, Via: membership.SourceEngine, Note: "it is new"},

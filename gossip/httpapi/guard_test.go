@@ -54,7 +54,7 @@ var mutations = []struct{ method, path, body string }{
 
 // needsRealNode says whether a path is about leads or sessions, of which a fake node knows nothing: TestLeads and TestSessions have real ones.
 func needsRealNode(path string) bool {
-	if path == "/v1/status" || path == "/v1/tasks" || path == "/v1/detector" || path == "/v1/measurements" || strings.HasPrefix(path, "/v1/links") {
+	if path == "/v1/status" || path == "/v1/tasks" || path == "/v1/measurements" || strings.HasPrefix(path, "/v1/links") {
 		return true
 	}
 	return strings.HasPrefix(path, "/v1/keys/") || strings.HasPrefix(path, "/v1/leads") || strings.HasPrefix(path, "/lead/") || strings.HasPrefix(path, "/v1/sessions")
