@@ -40,7 +40,6 @@ func (a *agent) staysAt(address string) {
 // Both networks work. The default route is on one, and the seed on the other.
 func TestMemberWithoutAnIdentityKeepsItsAddress(t *testing.T) {
 	testtier.System(t)
-	t.Parallel()
 	l := newLAN(t)
 	host := func(i int) island {
 		h := l.host(fmt.Sprintf("10.9.0.%d/24", i))
@@ -65,7 +64,6 @@ func TestMemberWithoutAnIdentityKeepsItsAddress(t *testing.T) {
 
 func TestNamedMemberKeepsItsStoredAddress(t *testing.T) {
 	testtier.System(t)
-	t.Parallel()
 	const named = "NETWORK_ADVERTISE=me"
 	t.Run("on IPv6", func(t *testing.T) {
 		l := newLAN(t)
