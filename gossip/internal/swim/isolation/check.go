@@ -42,10 +42,17 @@ const (
 
 // PingSent is called for each outbound ping. It starts a check if no ack has arrived recently.
 func (c *Contact) PingSent() {
-	if c.missesAnswers() {
+	c.Probing()
+	// memberlist skips a turn now and then, most often in a small cluster. No ack is overdue in such a gap.
+	overdue := time.Since(c.began)-time.Duration(c.awaiting.Load()) > c.probeTimeout*3/2
+	skippedTurn := !overdue && c.unanswered() < c.probeInterval*5/2
+	if c.missesAnswers() && !skippedTurn {
 		c.beginCheck()
 	}
 }
+
+// Probing is called for each routine ping that bypasses memberlist. It starts no check.
+func (c *Contact) Probing() { c.awaiting.CompareAndSwap(0, int64(time.Since(c.began))) }
 
 func (c *Contact) missesAnswers() bool { return c.unanswered() >= c.probeInterval*3/2 }
 

@@ -276,8 +276,8 @@ func TestMissedAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{ctx: t.Context(), members: 5}
 		contact := New(c, health.New(time.Second, time.Second/2), time.Second, 400*time.Millisecond)
-		for range 10 {
-			time.Sleep(time.Second)
+		for i := range time.Duration(10) {
+			time.Sleep((1 + i%2) * time.Second) // memberlist skips every second turn
 			contact.PingSent()
 			contact.Answered()
 		}
@@ -285,7 +285,9 @@ func TestMissedAnswers(t *testing.T) {
 		if c.asked != 0 {
 			t.Errorf("%d were asked", c.asked)
 		}
-		time.Sleep(2 * time.Second)
+		time.Sleep(time.Second)
+		contact.Probing()
+		time.Sleep(time.Second)
 		contact.PingSent()
 		c.routines.Wait()
 		if c.asked == 0 || len(c.told) != 0 {
