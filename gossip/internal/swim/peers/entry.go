@@ -16,8 +16,8 @@ import (
 type entry struct {
 	name    string
 	addr    netip.AddrPort // as memberlist holds and compares it; while gone, where it last said that it is alive
-	rtt     time.Duration  // of the last probe that it answered; 0 if there was none
-	trouble *trouble       // nil stands for the zero value; use troubles and edit
+	trips   roundTrips
+	trouble *trouble // nil stands for the zero value; use troubles and edit
 
 	aliveAt uint32 // highest incarnation at which it said that it is alive, since it last joined
 	toldAt  uint32 // incarnation of the last alive message passed to the core; 0 = pass the next

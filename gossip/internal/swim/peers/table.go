@@ -128,7 +128,8 @@ func (b *PeerTable) Joined(name string, addr netip.AddrPort) (failed time.Time) 
 	if t.gone != nil {
 		failed = t.gone.failedAt
 	}
-	e.addr, t.since, t.gone, e.rtt, t.endedAt = addr, 0, nil, 0, 0
+	e.addr, t.since, t.gone, t.endedAt = addr, 0, nil, 0
+	e.trips = roundTrips{}
 	if returns {
 		t.returned = stampOf(time.Now())
 	}
@@ -262,7 +263,8 @@ func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, inca
 		b.held--
 	}
 	t := e.edit()
-	t.since, e.rtt = stampOf(now), 0
+	t.since = stampOf(now)
+	e.trips = roundTrips{}
 	b.unlistLocked(e)
 	was := t.rumour
 	t.rumour = rumour{endedAt: max(e.aliveAt, was.suspectAt, was.deadAt), quorumAt: was.quorumAt}
@@ -287,27 +289,6 @@ func (b *PeerTable) Gone(name string, now time.Time) (why membership.State, inca
 		return membership.Failed, t.endedAt
 	}
 	return membership.Left, was.deadAt
-}
-
-// Answered notes the round-trip time of a probe.
-func (b *PeerTable) Answered(name string, rtt time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if e := b.entries.get(name); e != nil && e.held() {
-		e.rtt = rtt
-	}
-}
-
-// RTT returns the round-trip time of the last probe that the member answered; false when there was none since it
-// joined.
-func (b *PeerTable) RTT(name string) (time.Duration, bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	e := b.entries.get(name)
-	if e == nil || e.rtt == 0 {
-		return 0, false
-	}
-	return e.rtt, true
 }
 
 // Size returns how many names may be in memberlist's table.
