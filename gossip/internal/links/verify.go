@@ -141,6 +141,7 @@ func (m *Monitor) knownIncidents(ctx context.Context, live roster, responses map
 type verdict struct {
 	tests, refuting int
 	faulty          []incident.Result
+	expected        int // refuting tests that the groups of a delay allow for
 }
 
 // ended also holds if one of the groups has no running member left.
@@ -148,6 +149,9 @@ func (v verdict) ended() bool {
 	repaired := v.refuting > 0 && len(v.faulty) == 0
 	return repaired || v.tests == 0
 }
+
+// changed reports whether the groups of an incident that has not ended may be different now.
+func (v verdict) changed() bool { return v.refuting > v.expected }
 
 // verification is the outcome of verify.
 type verification struct {
@@ -180,6 +184,9 @@ func (m *Monitor) verify(ctx context.Context, incidents []incident.Incident, mos
 			case !i.Between(r.From, r.To):
 			case i.RefutedBy(r):
 				one.refuting++
+				if m.isExpectedException(i, r) {
+					one.expected++
+				}
 			case r.Found == i.Fault:
 				one.faulty = append(one.faulty, r)
 			}
