@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/incident"
 	"heartbeat/gossip/usertext/words"
 	"heartbeat/membership"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/base/cause"
-	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/incident"
 	"heartbeat/membership"
 )
 

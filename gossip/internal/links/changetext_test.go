@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/incident"
 )
 
 func TestEndOfALinkFaultNamesWhatEnded(t *testing.T) {

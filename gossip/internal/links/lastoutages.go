@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/incident"
 	"heartbeat/membership"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"heartbeat/gossip/internal/base/incident"
 	"heartbeat/gossip/internal/base/random"
 	"heartbeat/gossip/internal/base/wait"
+	"heartbeat/gossip/internal/incident"
 	"heartbeat/gossip/internal/links/link"
 	"heartbeat/membership"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"heartbeat/gossip/internal/base/cause"
-	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/incident"
 )
 
 func TestGroupRowDatesOnlyVerdicts(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/incident"
 	"heartbeat/gossip/usertext/words"
 )
 

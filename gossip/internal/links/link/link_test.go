@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/gossip/internal/base/incident"
+	"heartbeat/gossip/internal/incident"
 )
 
 const (

@@ -136,7 +136,7 @@ func TestImports(t *testing.T) {
 			who: module + "/gossip/internal/links/link", deep: true,
 			reason: "conclusions about links follow from the reports alone, so that they can be tested without a network",
 			forbid: func(p string) bool {
-				pure := under(p, module+"/gossip/internal/base/incident", module+"/gossip/internal/base/cause",
+				pure := under(p, module+"/gossip/internal/incident", module+"/gossip/internal/base/cause",
 					usertext+"/words", "net/netip")
 				return !pure && (!std(p) || under(p, "net", "log"))
 			},

@@ -19,10 +19,11 @@ func TestCapabilitiesAndSwimStayApart(t *testing.T) {
 		"keyring":   {[]string{"base"}, "keys are stored without a node"},
 		"doctor":    {[]string{"base", "seeds", "keyring"}, "the doctor checks a host that may run no node"},
 		"boards":    {[]string{"base"}, "gossiped state does not know what it carries"},
+		"incident":  {[]string{"base"}, "incidents follow from observations alone, and several capabilities show them"},
 		"joining":   {[]string{"base", "boards", "component", "seeds", "swim"}, "a node joins without any capability"},
 		"component": {[]string{"base", "boards"}, "the interface depends on neither of its sides"},
 	}
-	capability := layer{[]string{"base", "boards", "component"}, "a capability reaches the node only through its Host"}
+	capability := layer{[]string{"base", "boards", "component", "incident"}, "a capability reaches the node only through its Host"}
 	directory := func(path string) (string, bool) {
 		rest, ok := strings.CutPrefix(path, module+"/gossip/internal/")
 		name, _, _ := strings.Cut(rest, "/")
