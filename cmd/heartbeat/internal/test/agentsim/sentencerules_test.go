@@ -159,9 +159,10 @@ var stepRules = []sentenceRule{
 	says("refutes", `^step: n\d+ refutes the suspicion$`, func(c claim) bool {
 		return c.about[0] == c.teller || !c.was(starting, c.about[0], c.episode())
 	}),
-	says("same-process", `^step: .*without a restart since the verdict`, func(c claim) bool {
+	says("same-process", `^step: .*as the process that was declared failed`, func(c claim) bool {
 		verdict := slices.IndexFunc(c.why.Steps, func(s httpapi.Step) bool { return s.Kind == "verdict" || s.Kind == "failed" })
-		return verdict < 0 || !c.was(starting, c.about[0], span{c.time(c.why.Steps[verdict].At), c.at})
+		sent := c.orWhileQueued(c.last(0)).from // the news may have waited during a pause
+		return verdict < 0 || !c.was(starting, c.about[0], span{c.time(c.why.Steps[verdict].At), sent})
 	}),
 	says("new-process", `^step: .*as a new process`, func(c claim) bool { return c.about[0].lastStart > firstFault }),
 	says("earlier-silence", `^step: .*recovered from a silence before`, func(c claim) bool {
