@@ -13,8 +13,8 @@ import (
 	"heartbeat/gossip/internal/status"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
-	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/testtier"
+	"heartbeat/simulator/testtier/racefree"
 )
 
 var (

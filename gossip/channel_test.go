@@ -15,7 +15,7 @@ import (
 	"heartbeat/gossip/internal/status"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 	"heartbeat/simulator/testtier"
 )
 

@@ -7,7 +7,7 @@ import (
 	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 )
 
 func (c *filtered) passOnlyTCP() {

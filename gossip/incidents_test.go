@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 )
 
 func TestOutageBesideAnOldFailureHasItsOwnEvents(t *testing.T) {

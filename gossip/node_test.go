@@ -21,7 +21,7 @@ import (
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/transport/transporttest"
 	"heartbeat/membership"
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 )
 
 func TestMain(m *testing.M) {

@@ -11,7 +11,7 @@ import (
 	"heartbeat/gossip/internal/swim/peers"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
-	"heartbeat/simulator/racefree"
+	"heartbeat/simulator/testtier/racefree"
 )
 
 // tapped is a node that has a tap, and nothing else that runs.

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
+	"heartbeat/simulator/oracle/stats"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/stats"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/testtier"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/simulator/live"
+	"heartbeat/simulator/engine/live"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/testtier"
 )

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"heartbeat/simulator/engine"
+	"heartbeat/simulator/engine/virtual"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/virtual"
 )
 
 // job is what a child process gets on its standard input: one seed.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/scenario"
+	"heartbeat/simulator/testtier/racefree"
 )
 
 // childOptions runs each seed in a child process. With HEARTBEAT_BIN, which `make test-long` sets, that is the

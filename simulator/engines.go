@@ -8,7 +8,7 @@ import (
 
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // CompareEngines runs the same scenario with the same seeds on two or more

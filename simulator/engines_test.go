@@ -12,7 +12,7 @@ import (
 
 	"heartbeat/membership"
 	"heartbeat/simulator/engine"
-	"heartbeat/simulator/live"
+	"heartbeat/simulator/engine/live"
 	"heartbeat/simulator/scenario"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"heartbeat/gossip"
+	"heartbeat/simulator/engine/virtual"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/virtual"
 )
 
 // Experiment is a scenario with its overrides, ready to be run. It keeps the

@@ -16,10 +16,10 @@ import (
 
 	"heartbeat/membership"
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
+	"heartbeat/simulator/oracle/trace"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/testtier"
-	"heartbeat/simulator/trace"
 )
 
 var faultScenarios = flag.Uint64("fault-scenarios", 6, "how many scenarios TestFaultLinesAgreeWithTheTrace generates")

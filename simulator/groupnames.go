@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/scenario"
 )
 

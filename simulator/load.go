@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // LoadOptions say what to measure for a load curve.

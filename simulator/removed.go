@@ -7,7 +7,7 @@ import (
 
 	"heartbeat/gossip/usertext"
 	"heartbeat/gossip/usertext/setting"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // Reopen returns the experiment that a stored result came from, without its overrides of removed settings.

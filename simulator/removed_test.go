@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 func TestStoredScenarioWithRemovedSettingsOpens(t *testing.T) {

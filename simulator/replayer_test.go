@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"heartbeat/scripts/search"
 	"heartbeat/simulator"
 	"heartbeat/simulator/internal/replay"
-	"heartbeat/simulator/internal/search"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/scenario"
 	"heartbeat/simulator/testtier"
 )

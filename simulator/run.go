@@ -17,11 +17,11 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/simulator/engine"
+	"heartbeat/simulator/engine/virtual"
 	"heartbeat/simulator/internal/replay"
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/virtual"
 )
 
 // Options say how to run an experiment. With the zero value, the scenario's own seeds run in virtual time, one after

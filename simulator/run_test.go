@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/simulator/trace"
+	"heartbeat/simulator/oracle/trace"
 )
 
 // The test binary is its own child, as the CLI is.

@@ -9,8 +9,8 @@ import (
 
 	"heartbeat/membership"
 	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/oracle/result"
 	screens "heartbeat/simulator/report"
-	"heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
 )
 

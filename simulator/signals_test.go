@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 func runText(t *testing.T, body string, set ...string) *result.Result {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/simulator/trace"
+	"heartbeat/simulator/oracle/trace"
 )
 
 func TestSuspicionAgreesWithTheTrace(t *testing.T) {

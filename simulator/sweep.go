@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // MaxPoints bounds how many combinations a sweep may have.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"heartbeat/membership"
-	"heartbeat/simulator/clients"
+	"heartbeat/simulator/engine/clients"
 	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/oracle/trace"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/trace"
 )
 
 // tracer writes the trace of one run, and keeps the log of its suspicions.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"heartbeat/simulator/engine"
-	"heartbeat/simulator/trace"
+	"heartbeat/simulator/oracle/trace"
 )
 
 // A story says of each client's session who was told to release it, and whether that was right.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
-	"heartbeat/simulator/stats"
+	"heartbeat/simulator/oracle/result"
+	"heartbeat/simulator/oracle/stats"
 )
 
 var validate = flag.Bool("validate", false, "hold the engine against theory and write "+figuresPath+": takes the better part of an hour")

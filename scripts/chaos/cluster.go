@@ -17,7 +17,7 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/netns"
+	"heartbeat/simulator/engine/live/netns"
 )
 
 // cluster is the system under test.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/inject/kernelfault"
 )
 
 // fault is one kind of fault. inject returns a description and, unless the fault ends by itself, a function that ends

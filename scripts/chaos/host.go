@@ -21,8 +21,8 @@ import (
 
 	"heartbeat/gossip/httpapi"
 	"heartbeat/scripts/internal/rig"
-	"heartbeat/simulator/kernelfault"
-	"heartbeat/simulator/netns"
+	"heartbeat/simulator/engine/live/netns"
+	"heartbeat/simulator/inject/kernelfault"
 )
 
 // host is a network namespace, a disk, and the processes in that namespace.

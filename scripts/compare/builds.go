@@ -14,8 +14,8 @@ import (
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/oracle/trace"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/trace"
 )
 
 // findBuild returns the heartbeat-simulator that a path or a Git revision stands for.

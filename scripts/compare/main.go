@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"heartbeat/simulator"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 var arms = []string{"heartbeat", "memberlist", "memberlist-fast"}

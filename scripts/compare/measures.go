@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // measure is one row of a situation.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"heartbeat/simulator/oracle/stats"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/stats"
 )
 
 // The paired comparison has two stages, because about 200 scores would otherwise need 14 seeds each before any could be

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/oracle/stats"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/stats"
 )
 
 // score is a figure of one run. Less is better for all of them.

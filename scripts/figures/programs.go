@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"heartbeat/simulator"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // programs runs the executables in the directory bin, and has them write their results below out.

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 func idleLoad(p programs) ([]figure, error) {

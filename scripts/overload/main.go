@@ -4,7 +4,7 @@
 // network namespace in one of three routed zones, and all share this machine's cores. It prints a row for each phase,
 // and exits with 1 if heartbeat misses a target (targets.go). Serf can run first, for comparison.
 //
-// With -calibrate, it instead measures the CPU costs that simulator/fabric/cpu.go assumes.
+// With -calibrate, it instead measures the CPU costs that simulator/engine/virtual/fabric/cpu.go assumes.
 package main
 
 import (

@@ -16,7 +16,7 @@ import (
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // tally is the result of one arm on one class of topologies.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"heartbeat/gossip/memberlist"
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 )
 
 // Host is a machine that runs one process at a time. Faults act on the process's sockets: its goroutines and timers

@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/netip"
 
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 )
 
 // Listen opens a TCP port for the program's own traffic, on the host's IP address. The port must not be 0. Its

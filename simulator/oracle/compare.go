@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"heartbeat/simulator/stats"
+	"heartbeat/simulator/oracle/stats"
 )
 
 // significance is the chance, over all rows of a comparison, of calling any difference real that is none.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"heartbeat/gossip/usertext/words"
+	"heartbeat/simulator/oracle/stats"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/stats"
 )
 
 // Outcome says whether one expectation holds.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"heartbeat/simulator/stats"
+	"heartbeat/simulator/oracle/stats"
 )
 
 // The metrics by which sets of runs are summed up and compared. Their names are stable.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"heartbeat/simulator/oracle/stats"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/stats"
 )
 
 // Partition is a period in which some running nodes had no path to each other, and how it was noticed. Each pair of an

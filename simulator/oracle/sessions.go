@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"heartbeat/gossip/usertext/words"
+	"heartbeat/simulator/oracle/stats"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/stats"
 )
 
 // Release tells that a node is to release what a client's session held.

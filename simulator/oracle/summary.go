@@ -3,7 +3,7 @@ package oracle
 import (
 	"slices"
 
-	"heartbeat/simulator/stats"
+	"heartbeat/simulator/oracle/stats"
 )
 
 // confidence is the level of every interval in a summary or comparison.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"heartbeat/gossip/usertext/words"
+	"heartbeat/simulator/oracle/stats"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/stats"
 )
 
 // UseSample is what one process of a node held of its machine at one moment, counted from time 0.

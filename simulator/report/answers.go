@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // headlineChanges is the number of changes from which a headline adds only one in the other direction.

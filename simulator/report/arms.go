@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"heartbeat/gossip"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/scenario"
 )
 

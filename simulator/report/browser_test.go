@@ -14,8 +14,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"heartbeat/simulator/report/browsertest"
 	"heartbeat/simulator/testtier"
+	"heartbeat/simulator/testtier/browsertest"
 )
 
 // start starts a browser.

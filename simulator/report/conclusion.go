@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // comparisonBanner says in a line for each other arm how it differs from the first. Engines should not differ at all.

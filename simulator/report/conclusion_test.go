@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // Between engines a difference is bad news, and none is good news.

@@ -8,7 +8,7 @@ import (
 
 	"heartbeat/gossip/usertext"
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/scenario"
 )
 

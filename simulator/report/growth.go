@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // growthHeading says what a table of growth shows.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // headlineText names the missed expectations, and says which running nodes were declared failed.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 func TestHeadlineClaimsOnlyADetectedSplit(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // golden compares with a file in testdata.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // HTMLComparison writes a comparison as one self-contained page.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // linkMatrix is a table of senders and receivers.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // maxRows bounds tables that have a row for each run.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // The elements of JUnit XML, in the order and with the attributes that the

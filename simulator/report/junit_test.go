@@ -10,7 +10,7 @@ import (
 
 	"github.com/joshdk/go-junit"
 
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 func TestJUnit(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 func TestLoadAttributesFalsePositives(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // measure is a figure by which the arms of a comparison or the points of a sweep can differ. Less is better.

@@ -12,8 +12,8 @@ import (
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/report"
-	"heartbeat/simulator/result"
 )
 
 var _ simulator.Progress = (*report.Progress)(nil)

@@ -18,7 +18,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files and the schema")
@@ -124,7 +124,7 @@ func noteDocs(docs map[string]string, typeName string, s *ast.StructType) {
 }
 
 func TestSchemaIsGeneratedFromTheTypes(t *testing.T) {
-	w := &schemaWriter{defs: object{}, docs: fieldDocs(t, "../result", "../oracle")}
+	w := &schemaWriter{defs: object{}, docs: fieldDocs(t, "../oracle/result", "../oracle")}
 	root := w.of(reflect.TypeFor[result.Result]())
 	schema := w.defs["result"].(object)
 	delete(w.defs, "result")

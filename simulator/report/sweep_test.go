@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // sweepPoint has one false positive in each of its first runs.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"heartbeat/simulator/oracle"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 func finishedRuns(r *result.Result) int { return r.Summary.Runs - r.Summary.BrokenOff }

@@ -3,7 +3,7 @@ package report
 import (
 	"strings"
 
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 type zones []result.Zone

@@ -54,10 +54,10 @@ var kindPlaces = []place{
 	{file: "oracle/episode.go", function: "involves",
 		todo:   "say which missed probes it explains; by default, those on the links that it strikes",
 		exempt: []string{"PartitionFault", "LinkWorse", "UnwellFault"}},
-	{file: "virtual/play.go", function: "act",
+	{file: "engine/virtual/play.go", function: "act",
 		todo:   "apply it in virtual time; by default, only Truth.Link, Frozen and Late take effect",
 		exempt: []string{"PartitionFault", "LinkWorse", "PauseFault", "StallFault"}},
-	{file: "live/faults.go", function: "wanted",
+	{file: "engine/live/faults.go", function: "wanted",
 		todo:   "apply it to real agents; by default, only Truth.Link, MachineSilent and Late take effect",
 		exempt: []string{"PartitionFault", "LinkWorse", "PauseFault", "StallFault", "UnwellFault"}},
 }

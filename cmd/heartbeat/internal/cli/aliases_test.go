@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/simulator/compose"
+	"heartbeat/simulator/engine/live/compose"
 )
 
 func parsedAs(t *testing.T, line string) string {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"heartbeat/simulator/compose"
+	"heartbeat/simulator/engine/live/compose"
 )
 
 // The service simulate of docker-compose.yml appends the user's words to serviceRun and serviceSeeds.

@@ -13,7 +13,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/usertext/words"
-	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/inject/kernelfault"
 )
 
 func (a *app) faultCmd() *cli.Command {

@@ -13,8 +13,8 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/kernelfault"
-	"heartbeat/simulator/sidecar"
+	"heartbeat/simulator/inject/kernelfault"
+	"heartbeat/simulator/inject/sidecar"
 )
 
 func (a *app) faultAgentCmd() *cli.Command {

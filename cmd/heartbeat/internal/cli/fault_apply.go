@@ -15,7 +15,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
 	"heartbeat/gossip/usertext/words"
-	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/inject/kernelfault"
 	"heartbeat/simulator/scenario"
 )
 

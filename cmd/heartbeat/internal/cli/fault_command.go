@@ -14,7 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"heartbeat/cmd/heartbeat/internal/base/childproc"
-	"heartbeat/simulator/containerfault"
+	"heartbeat/simulator/inject/containerfault"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"heartbeat/gossip/usertext/words"
-	"heartbeat/simulator/containerfault"
-	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/inject/containerfault"
+	"heartbeat/simulator/inject/kernelfault"
 )
 
 // metNoPacket reports whether every count is known, and zero.

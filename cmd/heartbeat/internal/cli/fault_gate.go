@@ -20,7 +20,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/base/daemonlog"
 	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/sidecar"
+	"heartbeat/simulator/inject/sidecar"
 )
 
 // The environment of the gate, which the agent behind it does not get.

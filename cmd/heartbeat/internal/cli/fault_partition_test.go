@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/simulator/containerfault"
-	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/inject/containerfault"
+	"heartbeat/simulator/inject/kernelfault"
 )
 
 func TestPartitionEffectIsWhatPacketsMeet(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/simulator/kernelfault"
-	"heartbeat/simulator/sidecar"
+	"heartbeat/simulator/inject/kernelfault"
+	"heartbeat/simulator/inject/sidecar"
 	"heartbeat/simulator/testtier"
 )
 

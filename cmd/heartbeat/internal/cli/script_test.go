@@ -18,8 +18,8 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
-	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/testtier"
+	"heartbeat/simulator/testtier/racefree"
 )
 
 func TestMain(m *testing.M) {

@@ -22,7 +22,7 @@ import (
 	"heartbeat/gossip/usertext/setting"
 	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator"
-	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/inject/kernelfault"
 	"heartbeat/simulator/report"
 	"heartbeat/simulator/scenario"
 )

@@ -8,8 +8,8 @@ import (
 
 	"heartbeat/simulator"
 	"heartbeat/simulator/engine"
+	results "heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/report"
-	results "heartbeat/simulator/result"
 )
 
 func (a *app) simulateCompareCmd() *cli.Command {

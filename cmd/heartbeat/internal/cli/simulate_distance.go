@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"heartbeat/gossip"
+	"heartbeat/simulator/engine/virtual"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/virtual"
 )
 
 // distanceNote advises longer timeouts if a scenario's routine round trips are near probe.timeout or above it, as the

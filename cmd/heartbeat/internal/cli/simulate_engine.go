@@ -13,10 +13,10 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/cmd/heartbeat/internal/base/plaintext"
-	"heartbeat/simulator/compose"
 	"heartbeat/simulator/engine"
-	"heartbeat/simulator/netns"
-	"heartbeat/simulator/virtual"
+	"heartbeat/simulator/engine/live/compose"
+	"heartbeat/simulator/engine/live/netns"
+	"heartbeat/simulator/engine/virtual"
 )
 
 // composeName is the engine that plays on the docker-compose cluster.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"heartbeat/simulator/compose"
 	"heartbeat/simulator/engine"
-	"heartbeat/simulator/netns"
-	"heartbeat/simulator/virtual"
+	"heartbeat/simulator/engine/live/compose"
+	"heartbeat/simulator/engine/live/netns"
+	"heartbeat/simulator/engine/virtual"
 )
 
 // In the service the command that repeats a run is the host's, without what the

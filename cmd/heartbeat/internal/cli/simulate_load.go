@@ -14,8 +14,8 @@ import (
 	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
+	results "heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/report"
-	results "heartbeat/simulator/result"
 	"heartbeat/simulator/scenario"
 )
 

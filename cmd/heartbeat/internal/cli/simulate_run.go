@@ -15,8 +15,8 @@ import (
 	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator"
 	"heartbeat/simulator/oracle"
+	results "heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/report"
-	results "heartbeat/simulator/result"
 )
 
 // fewRuns is up to how many runs their traces are kept unasked: one takes up to

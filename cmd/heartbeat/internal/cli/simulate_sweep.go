@@ -7,8 +7,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/simulator"
+	results "heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/report"
-	results "heartbeat/simulator/result"
 )
 
 func (a *app) simulateSweepCmd() *cli.Command {

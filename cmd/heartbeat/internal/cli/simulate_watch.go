@@ -10,9 +10,9 @@ import (
 	"heartbeat/cmd/heartbeat/internal/diagnosis/ui"
 	"heartbeat/simulator"
 	"heartbeat/simulator/engine"
-	results "heartbeat/simulator/result"
+	"heartbeat/simulator/engine/virtual"
+	results "heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/virtual"
 )
 
 // mostViews is how many nodes' views the page compares. It asks each of them once a

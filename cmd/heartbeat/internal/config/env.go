@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"heartbeat/gossip"
-	"heartbeat/gossip/usertext/setting"
 	"heartbeat/gossip/usertext"
+	"heartbeat/gossip/usertext/setting"
 )
 
 const envPrefix = "HEARTBEAT_"

@@ -7,8 +7,8 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"heartbeat/gossip"
-	"heartbeat/gossip/usertext/setting"
 	"heartbeat/gossip/usertext"
+	"heartbeat/gossip/usertext/setting"
 	"heartbeat/gossip/usertext/yamltext"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"heartbeat/simulator"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/report"
-	"heartbeat/simulator/result"
 )
 
 // load shows that a node's traffic does not grow with the cluster.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"heartbeat/simulator"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/report"
-	"heartbeat/simulator/result"
 )
 
 // partition shows what indirect probes are for. It is simulated, because cutting real links needs root.

@@ -10,7 +10,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/agent"
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 )
 
 var perfectLink = fabric.Link{Delay: time.Millisecond, Jitter: time.Millisecond / 2}

@@ -14,7 +14,7 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 )
 
 // scheduler is the runtime's support for simulated processes, or nil on the stock runtime.

@@ -5,7 +5,7 @@ package agentsim
 import (
 	"slices"
 
-	"heartbeat/simulator/fabric"
+	"heartbeat/simulator/engine/virtual/fabric"
 )
 
 // timeline is the ground truth for sentences, which speak of the past: each period in which a condition held.

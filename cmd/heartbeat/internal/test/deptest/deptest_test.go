@@ -96,10 +96,10 @@ type rule struct {
 
 // engines are the packages that play scenarios, and what they are made of.
 var engines = []string{
-	module + "/simulator/virtual", module + "/simulator/fabric", module + "/simulator/internal/upstream",
-	module + "/simulator/internal/upstream",
-	module + "/simulator/live", module + "/simulator/netns", module + "/simulator/compose",
-	module + "/simulator/kernelfault", module + "/simulator/sidecar",
+	module + "/simulator/engine/virtual", module + "/simulator/engine/virtual/fabric", module + "/simulator/engine/virtual/internal/upstream",
+	module + "/simulator/engine/virtual/internal/upstream",
+	module + "/simulator/engine/live", module + "/simulator/engine/live/netns", module + "/simulator/engine/live/compose",
+	module + "/simulator/inject/kernelfault", module + "/simulator/inject/sidecar",
 }
 
 func TestImports(t *testing.T) {
@@ -171,16 +171,16 @@ func TestImports(t *testing.T) {
 			deep:   true,
 		},
 		{
-			who:    module + "/simulator/kernelfault",
+			who:    module + "/simulator/inject/kernelfault",
 			reason: "faults are done to any network namespace, whoever lives in it",
-			forbid: func(p string) bool { return under(p, module) && p != module+"/simulator/kernelfault" },
+			forbid: func(p string) bool { return under(p, module) && p != module+"/simulator/inject/kernelfault" },
 			deep:   true,
 		},
 		{
-			who:    module + "/simulator/sidecar",
+			who:    module + "/simulator/inject/sidecar",
 			reason: "the fault agent does as it is told by whoever holds its token, an engine or not, and stands beside every agent",
 			forbid: func(p string) bool {
-				return under(p, module+"/simulator", "testing") && !under(p, module+"/simulator/sidecar", module+"/simulator/kernelfault")
+				return under(p, module+"/simulator", "testing") && !under(p, module+"/simulator/inject/sidecar", module+"/simulator/inject/kernelfault")
 			},
 			deep: true,
 		},
@@ -241,10 +241,10 @@ func TestImports(t *testing.T) {
 var enginesOwners = []string{
 	module + "/gossip", module + "/gossip/transport", module + "/gossip/transport/transporttest",
 	module + "/gossip/internal/swim", module + "/gossip/internal/swim/peers", module + "/gossip/internal/swim/tap",
-	module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/simulator/fabric", module + "/simulator/internal/upstream",
+	module + "/gossip/internal/keyring", module + "/gossip/internal/base/broadcast", module + "/simulator/engine/virtual/fabric", module + "/simulator/engine/virtual/internal/upstream",
 	module + "/gossip/memberlist",
-	module + "/scripts/overload",  // runs plain memberlist members beside the agents
-	module + "/simulator/virtual", // wraps the transport of a paused node
+	module + "/scripts/overload",         // runs plain memberlist members beside the agents
+	module + "/simulator/engine/virtual", // wraps the transport of a paused node
 }
 
 func TestOnlyTheEnginesOwnersImportIt(t *testing.T) {

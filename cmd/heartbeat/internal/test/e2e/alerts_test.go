@@ -22,8 +22,8 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/report/browsertest"
 	"heartbeat/simulator/testtier"
+	"heartbeat/simulator/testtier/browsertest"
 )
 
 // monitoredCluster is three voters on fixed ports, so that they can restart. Each has an instance of the service web.

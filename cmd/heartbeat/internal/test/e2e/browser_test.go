@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/simulator/report/browsertest"
+	"heartbeat/simulator/testtier/browsertest"
 )
 
 // browser is the live page in a real browser.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/inject/kernelfault"
 	"heartbeat/simulator/testtier"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/vishvananda/netns"
 
-	"heartbeat/simulator/kernelfault"
+	"heartbeat/simulator/inject/kernelfault"
 	"heartbeat/simulator/testtier"
 )
 

@@ -30,8 +30,8 @@ import (
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/racefree"
 	"heartbeat/simulator/testtier"
+	"heartbeat/simulator/testtier/racefree"
 )
 
 // program is the binary under test.

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/testtier"
 )
 

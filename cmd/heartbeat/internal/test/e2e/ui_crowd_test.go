@@ -11,8 +11,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"heartbeat/simulator/report/browsertest"
 	"heartbeat/simulator/testtier"
+	"heartbeat/simulator/testtier/browsertest"
 )
 
 // A change must not cost the page more for the many members that it is not about.

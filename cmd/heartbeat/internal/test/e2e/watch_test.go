@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/simulator/report/browsertest"
 	"heartbeat/simulator/testtier"
+	"heartbeat/simulator/testtier/browsertest"
 )
 
 const watched = `version: 1

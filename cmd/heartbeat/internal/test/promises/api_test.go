@@ -15,8 +15,8 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
-	"heartbeat/simulator/kernelfault"
-	"heartbeat/simulator/sidecar"
+	"heartbeat/simulator/inject/kernelfault"
+	"heartbeat/simulator/inject/sidecar"
 )
 
 // TestRoutes keeps the paths and methods of the agent's API and of the fault

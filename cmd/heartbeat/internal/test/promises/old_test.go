@@ -21,9 +21,9 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator"
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
+	"heartbeat/simulator/oracle/trace"
 	"heartbeat/simulator/scenario"
-	"heartbeat/simulator/trace"
 )
 
 // The files in testdata/old were written by the first program that promised

@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"testing"
 
-	"heartbeat/simulator/result"
+	"heartbeat/simulator/oracle/result"
 )
 
 // Package agent opens the identity of 0.12.0.
