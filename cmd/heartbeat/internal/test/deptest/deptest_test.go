@@ -94,14 +94,6 @@ type rule struct {
 	deep   bool // the rule is about everything that gets linked in
 }
 
-// engines are the packages that play scenarios, and what they are made of.
-var engines = []string{
-	module + "/simulator/engine/virtual", module + "/simulator/engine/virtual/fabric", module + "/simulator/engine/virtual/internal/upstream",
-	module + "/simulator/engine/virtual/internal/upstream",
-	module + "/simulator/engine/live", module + "/simulator/engine/live/netns", module + "/simulator/engine/live/compose",
-	module + "/simulator/inject/kernelfault", module + "/simulator/inject/sidecar",
-}
-
 func TestImports(t *testing.T) {
 	rules := []rule{
 		{
@@ -149,28 +141,6 @@ func TestImports(t *testing.T) {
 			},
 		},
 		{
-			who:    module + "/simulator/scenario",
-			reason: "the scenario format knows no engine and no report, so that all engines share it",
-			forbid: func(p string) bool {
-				return under(p, append(engines, module+"/gossip", module+"/simulator/report", module+"/simulator/oracle")...) && !under(p, usertext)
-			},
-			deep: true,
-		},
-		{
-			who:    module + "/simulator/oracle",
-			reason: "the oracle judges what any engine reports and must not share an engine's mistakes",
-			forbid: func(p string) bool {
-				return under(p, append(engines, module+"/gossip", module+"/simulator/report")...) && !under(p, usertext)
-			},
-			deep: true,
-		},
-		{
-			who:    module + "/simulator/report",
-			reason: "a report shows results, whichever engine they came from",
-			forbid: func(p string) bool { return under(p, engines...) },
-			deep:   true,
-		},
-		{
 			who:    module + "/simulator/inject/kernelfault",
 			reason: "faults are done to any network namespace, whoever lives in it",
 			forbid: func(p string) bool { return under(p, module) && p != module+"/simulator/inject/kernelfault" },
@@ -209,12 +179,11 @@ func TestImports(t *testing.T) {
 			},
 		},
 	}
-	for _, engine := range engines {
+	for _, who := range []string{"scenario", "oracle"} {
 		rules = append(rules, rule{
-			who:    engine,
-			reason: "an engine runs nodes; what the outcome means and looks like is not its business",
-			forbid: func(p string) bool { return under(p, module+"/simulator/oracle", module+"/simulator/report") },
-			deep:   true,
+			who: module + "/simulator/" + who, deep: true,
+			reason: "the format and the judge must not share a mistake with the nodes",
+			forbid: func(p string) bool { return under(p, module+"/gossip") && !under(p, usertext) },
 		})
 	}
 	pkgs := list(t)

@@ -70,8 +70,29 @@ func TestGroupsOfTheBinaryAreLayers(t *testing.T) {
 		"base":      nil,
 		"test":      nil,
 	}
+	checkLayers(t, internal, mayImport)
+}
+
+// The package at the top, which has no name here, puts the stages of a run together.
+func TestStagesOfTheSimulatorAreLayers(t *testing.T) {
+	checkLayers(t, module+"/simulator", map[string][]string{
+		"cmd":        {"", "internal"},
+		"":           {"scenario", "engine", "oracle", "internal"},
+		"scenario":   nil,
+		"engine":     {"scenario", "inject", "internal"},
+		"inject":     {"internal"},
+		"oracle":     {"scenario"},
+		"report":     {"scenario", "oracle"},
+		"gossiptest": {"engine"},
+		"testtier":   nil,
+		"internal":   nil,
+	})
+}
+
+// checkLayers requires that each directory of a tree imports only the listed ones of the others.
+func checkLayers(t *testing.T, tree string, mayImport map[string][]string) {
 	group := func(path string) (string, bool) {
-		rest, ok := strings.CutPrefix(path, internal+"/")
+		rest, ok := strings.CutPrefix(path+"/", tree+"/")
 		name, _, _ := strings.Cut(rest, "/")
 		return name, ok
 	}
@@ -86,7 +107,7 @@ func TestGroupsOfTheBinaryAreLayers(t *testing.T) {
 		}
 		for _, imported := range p.Imports {
 			if to, ok := group(imported); ok && to != from && !slices.Contains(allowed, to) {
-				t.Errorf("%s imports %s, but %s may import only %v", p.ImportPath, imported, from, allowed)
+				t.Errorf("%s imports %s, but %q may import only %q", p.ImportPath, imported, from, allowed)
 			}
 		}
 	}
