@@ -47,10 +47,9 @@ type pastSuspicion struct {
 	failed    bool
 }
 
-// witnessed needs two witnesses if that many probe, because one may be at the other end of a cut link.
-func (c *Core) witnessed(s pastSuspicion) bool {
-	distinct := len(slices.Compact(slices.Sorted(slices.Values(s.witnesses))))
-	return c.cfg.Verdicts != nil && distinct >= min(2, c.cfg.Verdicts.Witnesses)
+// witnessed needs two witnesses, because one may be at the other end of a cut link.
+func (s pastSuspicion) witnessed() bool {
+	return slices.ContainsFunc(s.witnesses, func(name string) bool { return name != s.witnesses[0] })
 }
 
 // interruptions has the times of a member's interruptions, by kind. A pause or a crash can be an outage too.
@@ -122,10 +121,10 @@ func (c *Core) ownOutages(past map[string]map[uint32]pastSuspicion) map[string][
 	for member, suspicions := range past {
 		var times []time.Duration
 		for _, s := range suspicions {
-			if c.witnessed(s) {
+			if s.witnessed() {
 				times = append(times, s.since)
 			}
-			if c.witnessed(s) && s.failed {
+			if s.witnessed() && s.failed {
 				verdicts[member]++
 			}
 		}

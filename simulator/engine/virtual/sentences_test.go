@@ -92,15 +92,3 @@ func TestOutagesAreNamedInAClusterOfThree(t *testing.T) {
 		}
 	})
 }
-
-func TestOutagesAreNamedWithOneWitness(t *testing.T) {
-	const text = "version: 1\nname: outages\ncluster: {nodes: 5, join: {converged: true}, warmup: 10s,\n" +
-		"  settings: {verdict.witnesses: 1, verdict.quorum: 1}}\nduration: 20m\n" +
-		"timeline: [{at: 0s, for: 15s, every: 70s, times: 3, partition: {shape: isolate, node: n5}}]\n"
-	runLinkScenario(t, text, 5, 1, func(r linkRun) {
-		time.Sleep(250 * time.Second)
-		if p := problemsWithCode(r.status(t, 0), "repeated_suspicions_seen"); len(p) != 1 || p[0].Subject != "n5" {
-			t.Errorf("want one problem about n5, got %+v", p)
-		}
-	})
-}
