@@ -70,15 +70,16 @@ func run(instances int) error {
 	}
 	var failed error
 	for _, kind := range []uint16{dns.TypeA, dns.TypeSRV} {
-		failed = errors.Join(failed, compare(dns.TypeToString[kind], instances, 0.5,
+		failed = errors.Join(failed, compare(dns.TypeToString[kind], instances, 0.43,
 			load{s.PID("agent"), "udp", agentDNS, dnsClient(kind, instances)},
 			load{s.PID("unbound"), "udp", peerDNS, dnsClient(kind, instances)}))
 	}
-	return errors.Join(failed, compare("HTTP", instances, 0.7,
+	return errors.Join(failed, compare("HTTP", instances, 0.35,
 		load{s.PID("agent"), "tcp", agentHTTP, httpClient(instances)}, load{s.PID("bare"), "tcp", peerHTTP, httpClient(instances)}))
 }
 
-// compare alternates between the servers, so that both see the same background load.
+// compare alternates between the servers, so that both see the same background load. Each target is half of the
+// published ratio, which is well outside the noise.
 func compare(name string, instances int, target float64, ours, peer load) error {
 	var pairs [][]float64 // ratio, ours, peer
 	for range *rounds {

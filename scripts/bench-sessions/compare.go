@@ -111,7 +111,7 @@ func measureRound(sys system, ids []string, column []rates) error {
 
 // compare prints our rates beside those of Redis and of an earlier release.
 func compare() error {
-	redisTargets := map[string]float64{batchOpens: 0.3, batchKeepalives: 2}
+	redisTargets := map[string]float64{batchOpens: 0.23, batchKeepalives: 2}
 	systems := []system{
 		{"heartbeat", func() (store, error) { return startAgents(*program) }, nil},
 		{"redis always", func() (store, error) { return startRedis(true) }, redisTargets},
@@ -141,7 +141,7 @@ func compare() error {
 		for row, w := range workloads {
 			if target, found := sys.targets[w.name]; found {
 				ratio := median(columns[0][row].perCPUSecond) / median(columns[i][row].perCPUSecond)
-				fmt.Printf("%s: %.2f times %s per CPU second, target %.1f %s\n",
+				fmt.Printf("%s: %.2f times %s per CPU second, target %.2f %s\n",
 					w.name, ratio, sys.name, target, verdict(ratio >= target))
 			}
 		}

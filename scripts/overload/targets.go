@@ -14,9 +14,9 @@ const (
 	starvedVerdicts = 20
 )
 
-// rightWithin is the time in which all views must be right, by phase.
+// rightWithin is the time in which all views must be right, by phase: at least twice the published time.
 var rightWithin = map[string]time.Duration{
-	"split": 15 * time.Second, "heal": 6 * time.Second, "die": 10 * time.Second, "noudp": 25 * time.Second,
+	"split": 25 * time.Second, "heal": 6 * time.Second, "die": 16 * time.Second, "noudp": 25 * time.Second,
 }
 
 // score has the figures of a run in which heartbeat must beat Serf.

@@ -46,8 +46,8 @@ func experiments() []*experiment {
 	few, loss := (*trials+1)/2, fmt.Sprintf("5%% loss for %v", *lossTime/2)
 	return []*experiment{
 		{fault: power, setup: vrrp, trial: powerLoss, trials: *trials, networks: 1},
-		{fault: power, setup: command, trial: powerLoss, trials: *trials, networks: 1, ratio: 0.4},
-		{fault: power, setup: vip, trial: powerLoss, trials: *trials, networks: 1, ratio: 1},
+		{fault: power, setup: command, trial: powerLoss, trials: *trials, networks: 1, ratio: 0.6},
+		{fault: power, setup: vip, trial: powerLoss, trials: *trials, networks: 1, ratio: 1.7},
 		{fault: cable, setup: vrrp, trial: pulledCable, trials: few, networks: 1},
 		{fault: cable, setup: vip, trial: pulledCable, trials: few, networks: 1, within: vip.lease + time.Second},
 		{fault: cable, setup: vipApart, trial: pulledCable, trials: few, networks: 1, within: time.Second},
