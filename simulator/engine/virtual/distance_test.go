@@ -46,6 +46,7 @@ func TestLastingDelayIsOneIncident(t *testing.T) {
 		"one observer":          "",
 		"the observer dies":     "  - {at: 7m, kill: {nodes: n1, machine: true}}",
 		"the observer restarts": "  - {at: 7m, restart: {nodes: n1, down: 100ms}}",
+		"the observer is slow":  "  - {at: 7m, for: 15m, stall: {nodes: n1, late: 500ms..1500ms}}",
 	} {
 		runSteady(t, 5, "20s", fmt.Sprintf(delay, lasts, step), func(r linkRun) {
 			states := func(during time.Duration) (states []string) {
