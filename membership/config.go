@@ -184,7 +184,7 @@ type Verdicts struct {
 	// Probation damps flapping. If a member fails within ten times Probation of its last return, then after its next
 	// return subscribers see it as failed until it has gone unaccused for Probation. The period doubles for a member
 	// that passes and soon fails again, and for one that is accused by many and refutes but answers few pings (see
-	// docs/start/how-it-works.md). A longer value keeps intermittently failing members failed; a shorter one lets
+	// docs/reference/detector.md). A longer value keeps intermittently failing members failed; a shorter one lets
 	// subscribers see them flap. Default 30 s, at most 1 hour; a negative value disables it.
 	Probation time.Duration
 

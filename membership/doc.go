@@ -42,7 +42,7 @@
 //
 // # Rules
 //
-// Code and tests cite these numbers. docs/start/how-it-works.md has the full text. The core decides each member's
+// Code and tests cite these numbers. docs/reference/detector.md has the full text. The core decides each member's
 // state. Its owner decides whom to probe routinely and when to accuse, so rules 1, 2, 13 and 15 are partly or wholly
 // outside this package.
 //

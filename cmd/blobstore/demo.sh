@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds the example and runs six nodes in three racks until it is stopped. docs/go/replication.md is the guide.
+# Builds the example and runs six nodes in three racks until it is stopped. README.md is the guide.
 set -eu
 cd "$(dirname "$0")"
 dir=$HOME/blobstore-demo

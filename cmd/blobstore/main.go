@@ -1,5 +1,5 @@
 // Blobstore is an example: a replicated store of immutable blobs, built on heartbeat's public API. It keeps three
-// replicas across racks, and uses failure detection to decide when to copy them again. See docs/go/replication.md.
+// replicas across racks, and uses failure detection to decide when to copy them again. See README.md.
 //
 // Start with placement.go, which decides who owns a blob, and repair.go, which acts on that.
 package main

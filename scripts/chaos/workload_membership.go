@@ -19,7 +19,7 @@ const kindView = "view"
 // probationLimit covers memberlist's longest suspicion, followed by the default verdict.probation.
 const probationLimit = 90 * time.Second
 
-// membershipWorkload checks that all views converge after healing. docs/start/how-it-works.md has two exceptions: a
+// membershipWorkload checks that all views converge after healing. docs/reference/detector.md has two exceptions: a
 // flapping member stays on probation, and a member stays suspect where its refutation was missed. Both must end with
 // the run.
 func membershipWorkload() *workload {

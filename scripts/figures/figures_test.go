@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -49,16 +50,10 @@ func TestWriteReplacesOnlyItsFigure(t *testing.T) {
 }
 
 func TestEveryPartHasItsPlace(t *testing.T) {
+	elsewhere := map[string]string{"evidence": readme, "spread": howItWorks}
 	for _, p := range parts {
-		if p.name == "spread" || p.name == "evidence" { // only the README has them
-			continue
-		}
-		if _, err := rewrite(t, read(t, "../../"+measurements), p.name); err != nil {
-			t.Error(err)
-		}
-	}
-	for _, name := range []string{"evidence", "load", "spread"} {
-		if _, err := rewrite(t, read(t, "../../"+readme), name); err != nil {
+		page := cmp.Or(elsewhere[p.name], measurements)
+		if _, err := rewrite(t, read(t, "../../"+page), p.name); err != nil {
 			t.Error(err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 const (
 	measurements = "docs/reference/measurements.md"
 	readme       = "README.md"
+	howItWorks   = "docs/start/how-it-works.md"
 )
 
 // figure is the text between the comments "figure: NAME" and "end of figure: NAME" of a page.
@@ -29,7 +30,7 @@ func (f figure) write(label string) error {
 		return fmt.Errorf("%s needs exactly one %s, followed by %s", f.page, begin, end)
 	}
 	paragraphs := []string{before + begin, strings.TrimSpace(f.text), label, end + after}
-	if f.page == readme { // only its evidence names versions, which are those of the tables that it copies
+	if f.page == readme { // its evidence has the versions of the tables that it copies
 		paragraphs = slices.Delete(paragraphs, 2, 3)
 	}
 	return os.WriteFile(f.page, []byte(strings.Join(paragraphs, "\n\n")), 0o666)

@@ -24,17 +24,12 @@ func idleLoad(p programs) ([]figure, error) {
 	}
 	all := header(0, "Nodes", "Packets per second", "Bytes per second, with headers", "The same with a key",
 		"Packets of all-to-all heartbeats")
-	excerpt := all
 	for i, point := range plain.Points {
 		withKey := encrypted.Points[i]
-		line := fmt.Sprintf("| %d | %.2f | %.0f | %.0f | %.1f |\n", point.Nodes, point.UDP.PacketsOut+point.TCP.PacketsOut,
+		all += fmt.Sprintf("| %d | %.2f | %.0f | %.0f | %.1f |\n", point.Nodes, point.UDP.PacketsOut+point.TCP.PacketsOut,
 			wireBytes(point.UDP, point.TCP), wireBytes(withKey.UDP, withKey.TCP), point.AllToAll)
-		all += line
-		if point.Nodes <= 100 { // the sizes of the README's command
-			excerpt += line
-		}
 	}
-	return []figure{{measurements, "load", all}, {readme, "load", excerpt}}, nil
+	return []figure{{measurements, "load", all}}, nil
 }
 
 // loadCurve measures idle clusters, and leaves the results in the directory with that name.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path"
 	"strings"
 
 	"heartbeat/simulator/oracle"
@@ -15,7 +16,7 @@ const (
 	spreadTitle = "Share of the nodes that know the suspicion, in a cluster of 100"
 )
 
-// spread has the README's curve and story of one suspicion.
+// spread has the curve and story of one suspicion.
 func spread(p programs) ([]figure, error) {
 	r, err := p.simulate("host-freeze", "1", "nodes=100")
 	if err != nil {
@@ -23,10 +24,10 @@ func spread(p programs) ([]figure, error) {
 	}
 	s := r.Runs[0].Suspicion
 	if s == nil {
-		return nil, errors.New("nobody suspected the frozen host: choose another seed, here and in the README")
+		return nil, errors.New("nobody suspected the frozen host: choose another seed, here and in " + howItWorks)
 	}
-	text := fmt.Sprintf("![%s](%s)\n\n```text\n%s```", spreadTitle, spreadImage, s)
-	return []figure{{readme, "spread", text}}, os.WriteFile(spreadImage, []byte(drawSpread(s.Shares[0].Points)), 0o666)
+	text := fmt.Sprintf("![%s](%s)\n\n```text\n%s```", spreadTitle, "../images/"+path.Base(spreadImage), s)
+	return []figure{{howItWorks, "spread", text}}, os.WriteFile(spreadImage, []byte(drawSpread(s.Shares[0].Points)), 0o666)
 }
 
 // drawSpread returns a staircase as SVG. Each point is a time in seconds and a share.

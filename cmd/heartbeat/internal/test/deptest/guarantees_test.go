@@ -41,6 +41,21 @@ func TestReleaseOnlyTestsExist(t *testing.T) {
 	}
 }
 
+// guaranteeTests returns the entries of testdata/guarantees.txt: the first words of a guarantee, and its tests.
+func guaranteeTests(t *testing.T) map[string][]string {
+	list, err := os.ReadFile("testdata/guarantees.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	entry := regexp.MustCompile(`(?m)^([^#\s].*)\n((?:\t.*\n)*)`)
+	reference := regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w*`)
+	tests := map[string][]string{}
+	for _, m := range entry.FindAllStringSubmatch(string(list), -1) {
+		tests[m[1]] = append(tests[m[1]], reference.FindAllString(m[2], -1)...)
+	}
+	return tests
+}
+
 // Renaming or deleting a test must not leave a documented guarantee without one.
 func TestGuaranteesNameExistingTests(t *testing.T) {
 	tree := os.DirFS(root(t))
@@ -53,16 +68,31 @@ func TestGuaranteesNameExistingTests(t *testing.T) {
 	if len(guarantees) < 10 {
 		t.Fatal("docs/reference/guarantees.md has too few paragraphs in bold")
 	}
-	reference := regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w*`)
-	for _, guarantee := range guarantees {
-		names := reference.FindAllString(guarantee, -1)
-		if len(names) == 0 {
-			t.Errorf("this guarantee names no test: %s", guarantee)
+	markup := regexp.MustCompile(`\]\([^)]*\)|[\[*]`)
+	for i, guarantee := range guarantees {
+		guarantees[i] = strings.Join(strings.Fields(markup.ReplaceAllString(guarantee, "")), " ")
+	}
+	tested := map[string]bool{}
+	for firstWords, names := range guaranteeTests(t) {
+		matches := 0
+		for _, guarantee := range guarantees {
+			if strings.HasPrefix(guarantee, firstWords) {
+				matches++
+				tested[guarantee] = len(names) > 0
+			}
+		}
+		if matches != 1 {
+			t.Errorf("testdata/guarantees.txt has %q, with which %d guarantees begin instead of one", firstWords, matches)
 		}
 		for _, name := range names {
 			if !exists[name] {
-				t.Errorf("docs/reference/guarantees.md names %s, which does not exist", name)
+				t.Errorf("testdata/guarantees.txt names %s, which does not exist", name)
 			}
+		}
+	}
+	for _, guarantee := range guarantees {
+		if !tested[guarantee] {
+			t.Errorf("testdata/guarantees.txt names no test for this guarantee: %s", guarantee)
 		}
 	}
 }

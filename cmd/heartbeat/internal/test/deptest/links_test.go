@@ -20,7 +20,7 @@ func TestManualLinks(t *testing.T) {
 		}
 		return code.ReplaceAllString(string(text), "")
 	}
-	for _, dir := range []string{".", "docs", "docs/*"} {
+	for _, dir := range []string{".", "docs", "docs/*", "cmd/blobstore"} {
 		pages, err := filepath.Glob(filepath.Join(root(t), dir, "*.md"))
 		if len(pages) == 0 {
 			t.Fatalf("no pages in %s: %v", dir, err)

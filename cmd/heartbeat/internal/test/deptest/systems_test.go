@@ -10,7 +10,8 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-// systems are those that the project is compiled for beside the one that tests run on; docs/reference/systems.md says what works where.
+// systems are those that the project is compiled for beside the one that tests run on.
+// docs/start/install.md says what works where.
 var systems = []string{"darwin/arm64", "freebsd/amd64", "linux/386", "linux/arm64", "windows/amd64"}
 
 // Everything compiles on every system, its tests as well. Types are checked from the sources, which takes seconds where a build takes minutes.

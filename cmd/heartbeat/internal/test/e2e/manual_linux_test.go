@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -42,7 +43,6 @@ func TestManual(t *testing.T) {
 		"docs/features/lead.md":      true,
 		"docs/features/sessions.md":  true,
 		"docs/reference/api.md":      true,
-		"docs/operate/ui.md":         true,
 		"docs/features/services.md":  true,
 		"docs/features/tasks.md":     true,
 		"docs/operate/diagnose.md":   true,
@@ -53,7 +53,14 @@ func TestManual(t *testing.T) {
 			if page == "docs/features/services.md" {
 				testtier.NeedProgram(t, "python3")
 			}
-			steps := manualSteps(t, page)
+			var steps []manualStep
+			switch page {
+			case "README.md":
+				steps = readmeSteps(t)
+			case "docs/start/containers.md": // all of its examples need stand-ins
+			default:
+				steps = manualSteps(t, page)
+			}
 			if needsCluster { // start the README's agents, and list them
 				steps = append(manualSteps(t, "README.md")[:2], steps...)
 			}
@@ -71,6 +78,17 @@ func TestManual(t *testing.T) {
 			}
 		})
 	}
+}
+
+// readmeSteps expects the output that the README's first screen shows where its example runs that command.
+func readmeSteps(t *testing.T) []manualStep {
+	command, output, _ := strings.Cut(guideRecipe(t, "../README.md", "# heartbeat"), "\n")
+	steps := manualSteps(t, "README.md")
+	i := slices.IndexFunc(steps, func(s manualStep) bool { return strings.HasPrefix("$ "+s.command, command) })
+	if i < 0 {
+		t.Fatalf("no example of the README runs %q", command)
+	}
+	return slices.Insert(steps, i+1, manualStep{steps[i].command, strings.TrimSpace(output)})
 }
 
 // runLeadCommands runs the blocks of docs/features/lead.md that need the reader's own programs and a second interface.

@@ -32,7 +32,11 @@ func TestVersionHasOneSource(t *testing.T) {
 		t.Fatalf("the version is %q", version)
 	}
 	wantIn(t, shell(t, ".", program+" version"), "heartbeat "+version+" (")
-	wantIn(t, shell(t, "../../../../..", "grep -m1 '^## [0-9]' CHANGELOG.md"), "## "+version)
+	// Between releases, the last one has no section, but a line that names its commit.
+	const newest = `grep -m1 -oE '^(##|Version) [0-9][0-9.]*' CHANGELOG.md | cut -d' ' -f2`
+	if got := shell(t, "../../../../..", newest); got != version {
+		t.Errorf("the newest version in CHANGELOG.md is %q, want %s", got, version)
+	}
 }
 
 func TestSourceArchiveKnowsItsCommit(t *testing.T) {

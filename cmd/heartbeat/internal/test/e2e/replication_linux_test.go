@@ -27,7 +27,7 @@ func TestReplicationGuide(t *testing.T) {
 	}
 	sh := newReaderShell(t)
 	sh.follow(manualStep{command: fmt.Sprintf("set -a\n%sset +a\nPATH=$GOROOT/bin:$PATH\ncd %q", env, build.Dir)})
-	for _, step := range manualSteps(t, "docs/go/replication.md") {
+	for _, step := range manualSteps(t, "cmd/blobstore/README.md") {
 		sh.follow(step)
 	}
 	sh.follow(manualStep{command: "test ! -e ~/blobstore-demo"})

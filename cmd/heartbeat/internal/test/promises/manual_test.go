@@ -19,7 +19,7 @@ var (
 	goBlock       = regexp.MustCompile("(?s)```go\n.*?```")
 	codeSpan      = regexp.MustCompile("`[^`\n]+`")
 	goSelector    = regexp.MustCompile("`\\w+\\.[A-Z][a-z]")
-	exampleLink   = regexp.MustCompile(`\]\(([^)]*(?:/example\w*|/blobstore/\w+)\.go)\)`)
+	exampleLink   = regexp.MustCompile(`\]\(([^)]*(?:/example\w*|/blobstore/\w+)\.go|\w+\.go)\)`)
 	exportedName  = regexp.MustCompile(`\b[A-Z]\w*`)
 	qualifiedName = regexp.MustCompile(`\b[a-z]+\.[A-Z]\w*`)
 	usedName      = regexp.MustCompile(`\w*\.[A-Z]\w*|\b[A-Z]\w*:`) // a selector, or a key in a literal
@@ -30,7 +30,7 @@ var (
 func manualNames(t *testing.T, root string) map[string]bool {
 	t.Helper()
 	var code []string
-	err := filepath.WalkDir(filepath.Join(root, "docs"), func(file string, _ fs.DirEntry, err error) error {
+	collect := func(file string, _ fs.DirEntry, err error) error {
 		section := filepath.Base(filepath.Dir(file))
 		if err != nil || filepath.Ext(file) != ".md" || section == "dev" || filepath.Base(file) == "upgrade.md" {
 			return err
@@ -38,7 +38,7 @@ func manualNames(t *testing.T, root string) map[string]bool {
 		page := string(read(t, file))
 		code = append(code, goBlock.FindAllString(page, -1)...)
 		for line := range strings.Lines(page) {
-			if section == "go" || goSelector.MatchString(line) {
+			if section == "go" || section == "blobstore" || goSelector.MatchString(line) {
 				code = append(code, codeSpan.FindAllString(line, -1)...)
 			}
 		}
@@ -47,9 +47,11 @@ func manualNames(t *testing.T, root string) map[string]bool {
 			code = append(code, usedName.FindAllString(string(example), -1)...)
 		}
 		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
+	}
+	for _, pages := range []string{"docs", "cmd/blobstore/README.md"} {
+		if err := filepath.WalkDir(filepath.Join(root, pages), collect); err != nil {
+			t.Fatal(err)
+		}
 	}
 	names := map[string]bool{}
 	for _, pattern := range []*regexp.Regexp{exportedName, qualifiedName} {
