@@ -71,7 +71,7 @@ var guarantees = map[check]string{
 	trafficIdle:       "Traffic returns to its idle rate",
 	statusHonest:      "`status` is not clean while a node's answers stay wrong",
 	stateConverges:    "A node that gossip misses learns seconds later",
-	writesSurvive:     "an acknowledged change [survives a crash",
+	writesSurvive:     "An acknowledged change [survives a crash",
 	deadUnlisted:      "The instances of a dead host get no traffic",
 	unhealthyUnlisted: "An instance that fails its check or is drained gets no traffic",
 	drainedUnlisted:   "which never includes a drained instance",
