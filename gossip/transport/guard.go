@@ -162,7 +162,7 @@ func (l limits) plain(h *head, body []byte, dir direction) error {
 		}
 		nodes := int64(claim.Nodes)
 		l.charge(h, nodes*memberWire+int64(claim.UserStateLen), nodes*memberDecoded)
-		h.members = memberScan{skip: uint64(h.prefix + 1 + read), values: uint64(nodes), versions: versionScan{on: true}}
+		h.members = memberScan{skip: uint64(h.prefix + 1 + read), values: uint64(nodes)}
 		h.userState = int64(claim.UserStateLen)
 		return nil
 	case h.kind == msgUser && dir == inbound:

@@ -36,17 +36,17 @@ func TestInspectAccepts(t *testing.T) {
 			head{kind: msgUser, body: 1 + 5000 + smallBody, weight: leastWeight + 5000}},
 		{"push/pull", message(t, msgPushPull, pushPullHeader{10, 20, true}), inbound,
 			head{kind: msgPushPull, body: 1 + 10*memberWire + 20 + smallBody, weight: leastWeight + 10*(memberWire+memberDecoded) + 20,
-				members: memberScan{skip: 29, values: 10, versions: versionScan{on: true}}, userState: 20}},
+				members: memberScan{skip: 29, values: 10}, userState: 20}},
 		{"labelled push/pull as an answer", withLabel("xyz", message(t, msgPushPull, pushPullHeader{1, 0, false})), outbound,
 			head{label: "xyz", prefix: 5, kind: msgPushPull, body: 1 + memberWire + smallBody, weight: leastWeight + memberWire + memberDecoded,
-				members: memberScan{skip: 34, values: 1, versions: versionScan{on: true}}}},
+				members: memberScan{skip: 34, values: 1}}},
 		{"encrypted", encryptedHead(1000), inbound,
 			head{kind: msgEncrypt, body: 1 + 1000 + smallBody, weight: leastWeight + encryptedCopies*1000}},
 		{"the largest encrypted", encryptedHead(uint32(l.largest())), inbound,
 			head{kind: msgEncrypt, body: 1 + l.largest() + smallBody, weight: l.budgets()[largeLane]}},
 		{"compressed push/pull", pack(t, message(t, msgPushPull, pushPullHeader{1, 0, false}, aMember("n"))), inbound,
 			head{kind: msgPushPull, packed: 1, start: 1, body: 1 + memberWire + smallBody, weight: leastWeight + memberWire + memberDecoded,
-				members: memberScan{skip: 29, values: 1, versions: versionScan{on: true}}}},
+				members: memberScan{skip: 29, values: 1}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := l.inspect(c.data, c.dir)
@@ -59,7 +59,7 @@ func TestInspectAccepts(t *testing.T) {
 				}
 				got.packed, got.start = c.want.packed, c.want.start
 			}
-			if d := cmp.Diff(c.want, got, cmp.AllowUnexported(head{}, memberScan{}, versionScan{})); d != "" {
+			if d := cmp.Diff(c.want, got, cmp.AllowUnexported(head{}, memberScan{})); d != "" {
 				t.Error(d)
 			}
 		})
@@ -125,7 +125,7 @@ func TestInspectNeedsNoMoreThanItTakes(t *testing.T) {
 			if errors.Is(err, errMore) {
 				continue
 			}
-			if d := cmp.Diff(want, got, cmp.AllowUnexported(head{}, memberScan{}, versionScan{})); d != "" || err != nil {
+			if d := cmp.Diff(want, got, cmp.AllowUnexported(head{}, memberScan{})); d != "" || err != nil {
 				t.Errorf("after %d bytes: error %v, %s", n, err, d)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,8 +17,8 @@ type acceptMerges struct{}
 
 func (acceptMerges) NotifyMerge([]*memberlist.Node) error { return nil }
 
-// Each stream crashes an unguarded memberlist v0.6.0.
-func TestMalformedStreamsDoNotReachMemberlist(t *testing.T) {
+// The transport or memberlist itself must reject each stream. The empty one, encrypted, crashes an unguarded memberlist.
+func TestMalformedStreamsAreRejected(t *testing.T) {
 	join := func(member any) []byte { return message(t, msgPushPull, pushPullHeader{1, 0, true}, member) }
 	short := aMember("short")
 	short.Vsn = short.Vsn[:3]
@@ -25,6 +26,7 @@ func TestMalformedStreamsDoNotReachMemberlist(t *testing.T) {
 		join(short), join(map[string]any{"Name": "none"}), join(map[string]any{}), join(nil), join([]any{}),
 		join(map[string]any{"Name": "array", "Vsn": []int{1}}), join(map[string]any{"XVsn": "123456"}),
 		append(message(t, msgPushPull, pushPullHeader{1, 0, true}), "\x82\xa3Vsn\xa6123456\xa3Vsn\xa11"...),
+		append(message(t, msgPushPull, pushPullHeader{1, 0, true}), "\x81\xa4Deep"+strings.Repeat("\x91", 60_000)+"\x00"...),
 		message(t, msgUser, map[string]int64{"UserMsgLen": 1 << 62}), {},
 	}
 	for _, key := range [][]byte{nil, bytes.Repeat([]byte{1}, 16)} {

@@ -1,7 +1,5 @@
 package transport
 
-import "cmp"
-
 // maxField is the most bytes or elements that a field of a member may have; its meta has at most 512.
 const maxField = 4 << 10
 
@@ -14,8 +12,6 @@ type memberScan struct {
 	tag     byte   // of the value whose length is being read
 	length  uint64 // the part of that length seen so far
 	pending int    // bytes of that length still to come
-
-	versions versionScan
 }
 
 // feed takes the next bytes of the stream. It returns how many of them come before the end of the last member: all of them,
@@ -25,9 +21,6 @@ func (m *memberScan) feed(p []byte) (int, error) {
 		switch {
 		case m.skip > 0:
 			n := min(m.skip, uint64(len(p)-i))
-			if err := m.versions.content(p[i : i+int(n)]); err != nil {
-				return i, err
-			}
 			m.skip -= n
 			i += int(n)
 			continue
@@ -42,7 +35,7 @@ func (m *memberScan) feed(p []byte) (int, error) {
 			return i, nil
 		default:
 			m.values--
-			if err := cmp.Or(m.value(p[i]), m.versions.value(p[i])); err != nil {
+			if err := m.value(p[i]); err != nil {
 				return i, err
 			}
 		}

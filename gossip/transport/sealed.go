@@ -9,11 +9,11 @@ import (
 	"heartbeat/gossip/wire"
 )
 
-// mostExpanded is the limit of memberlist v0.7.0 for a compressed stream. v0.6.0 has none.
+// mostExpanded is memberlist's limit for a compressed stream. It bounds the work of checkContent too.
 const mostExpanded = 2 * mostUserState
 
 // SetKeys sets a function that returns the encryption keys. The transport then also rejects encrypted streams whose
-// content could crash memberlist.
+// content could crash memberlist or exhaust its memory: an empty message, or a field that claims gigabytes.
 func (t *Transport) SetKeys(keys func() [][]byte) { t.keys.Store(&keys) }
 
 // sealedReader delivers an encrypted message unchanged, after checking its content.
