@@ -2,42 +2,29 @@ package usertext
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
-	"sort"
 	"unicode/utf8"
 )
 
-// JSONFault locates the syntax error err in text, as in "line 3: unexpected ']'". It returns "" for other errors. It
+// JSONFault locates the first syntax error in text, as in "line 3: unexpected ']'". It returns "" if there is none. It
 // never quotes ASCII letters or digits, which may be part of a secret.
-func JSONFault(text []byte, err error) string {
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-		return fmt.Sprintf("line %d: unexpected end of input", 1+bytes.Count(bytes.TrimSpace(text), []byte("\n")))
-	}
-	if _, ok := errors.AsType[*json.SyntaxError](err); !ok {
+func JSONFault(text []byte) string {
+	_, err := jsontext.AppendFormat(nil, text, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	fault, ok := errors.AsType[*jsontext.SyntacticError](err)
+	if !ok {
 		return ""
 	}
-	// The error's offset and text differ between Go releases, so find the first byte that no JSON text continues with.
-	at := sort.Search(len(text), func(i int) bool { return !startsJSON(text[:i+1]) })
-	line := 1 + bytes.Count(text[:min(at, max(0, len(text)-1))], []byte("\n"))
-	if len(bytes.TrimSpace(text[at:])) == 0 {
-		return fmt.Sprintf("line %d: unexpected end of input", line)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Sprintf("line %d: unexpected end of input", 1+bytes.Count(bytes.TrimRight(text, " \t\r\n"), []byte("\n")))
 	}
+	line := 1 + bytes.Count(text[:fault.ByteOffset], []byte("\n"))
 	// Quotation marks of word processors have several bytes, of which the decoder names the first.
-	r, _ := utf8.DecodeRune(text[at:])
+	r, _ := utf8.DecodeRune(text[fault.ByteOffset:])
 	if r < utf8.RuneSelf && !bytes.ContainsRune([]byte("{}[],:'/#`;"), r) {
 		return fmt.Sprintf("line %d", line)
 	}
 	return fmt.Sprintf("line %d: unexpected %q", line, r)
-}
-
-// startsJSON reports whether text is one JSON value or the beginning of one.
-func startsJSON(text []byte) bool {
-	dec := json.NewDecoder(bytes.NewReader(text))
-	if err := dec.Decode(new(json.RawMessage)); err != nil {
-		return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF)
-	}
-	return len(bytes.TrimLeft(text[dec.InputOffset():], " \t\r\n")) == 0
 }

@@ -34,7 +34,7 @@ func normalize(key string) string { return strings.ToLower(strings.ReplaceAll(ke
 // parseObject takes UTF-8 text.
 func parseObject(text []byte) (*object, error) {
 	if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
-		return nil, fmt.Errorf("not valid JSON (%s)", usertext.JSONFault(text, err))
+		return nil, fmt.Errorf("not valid JSON (%s)", usertext.JSONFault(text))
 	}
 	o := (&object{err: new(error)}).child("", text)
 	return o, *o.err
