@@ -80,10 +80,7 @@ func (s *Server) discoverService(q url.Values, port int) ([]TargetGroup, error) 
 	if err != nil {
 		return nil, err
 	}
-	services, err := s.services()
-	if err != nil {
-		return nil, err
-	}
+	services := s.cfg.Node.Services()
 	if services.Incomplete() {
 		return nil, targetsUnknown("it is still fetching the services")
 	}

@@ -207,6 +207,22 @@ func (n *fakeNode) Component(string) any              { return nil }
 func (n *fakeNode) EndServices(context.Context) error { return nil }
 func (n *fakeNode) Problems() []gossip.Problem        { return nil }
 
+func (n *fakeNode) Features() []string { return []string{FeatureServices} }
+
+func (n *fakeNode) Services() *gossip.Services { return noServices }
+
+// noServices is an empty snapshot, which only a real node can make.
+var noServices = func() *gossip.Services {
+	cfg := gossip.Local()
+	cfg.Bind, cfg.Port = "127.0.0.1", 0
+	node, err := gossip.Start(context.Background(), cfg)
+	if err != nil {
+		panic(err)
+	}
+	defer node.Close()
+	return node.Services()
+}()
+
 func (n *fakeNode) Setting(key string) (string, error) { return new(gossip.LAN()).Get(key) }
 
 func (n *fakeNode) Journal(name string) []membership.Entry {

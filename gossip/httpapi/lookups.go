@@ -82,10 +82,7 @@ func (c *lookupCache) put(snapshot *gossip.Services, key lookupKey, e encodedLoo
 // cached serves a lookup whose response begins with a ServicesView and depends only on the URL and the snapshot.
 func (s *Server) cached(lookUp func(*http.Request, *gossip.Services) (any, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		snapshot, err := s.services()
-		if err != nil {
-			return err
-		}
+		snapshot := s.cfg.Node.Services()
 		now := s.now()
 		s.lookups.dropUnless(s.cfg.Ready, now)
 		key := lookupKey{r.URL.Path, r.URL.RawQuery}

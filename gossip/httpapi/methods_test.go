@@ -60,7 +60,9 @@ func TestMethods(t *testing.T) {
 				status, header, answer := h.do(t, method, target, body)
 				want := http.StatusOK
 				switch {
-				case has && method != "POST" && (strings.HasPrefix(path, "/v1/services") || path == "/check/{name}"): // this node knows nothing of services
+				case has && path == "/v1/services/{name}": // this node knows no service
+					want = http.StatusNotFound
+				case has && path == "/check/{name}":
 					want = http.StatusServiceUnavailable
 				case !has:
 					want = http.StatusMethodNotAllowed
@@ -77,7 +79,8 @@ func TestMethods(t *testing.T) {
 				if !has && header.Get("Allow") != list || has && header.Get("Allow") != "" {
 					t.Errorf("%s %s with body %q: Allow: %q, want %q", method, path, body, header.Get("Allow"), list)
 				}
-				if isProblem := header.Get("Content-Type") == typeProblem; isProblem != (want != http.StatusOK) {
+				wantProblem := want != http.StatusOK && !(has && path == "/check/{name}") // a failed check is an answer
+				if isProblem := header.Get("Content-Type") == typeProblem; isProblem != wantProblem {
 					t.Errorf("%s %s with body %q: Content-Type: %q", method, path, body, header.Get("Content-Type"))
 				}
 			}

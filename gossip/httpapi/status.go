@@ -247,10 +247,7 @@ func countBySeverity(findings []status.Finding) map[component.Severity]int {
 
 func (s *Server) serviceStatuses() []ServiceStatus {
 	out := []ServiceStatus{}
-	services, err := s.services()
-	if err != nil {
-		return out
-	}
+	services := s.cfg.Node.Services()
 	view := s.cfg.Node.View()
 	for name, instances := range services.All() {
 		one := ServiceStatus{Name: name}
