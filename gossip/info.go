@@ -5,8 +5,10 @@ import (
 	"strconv"
 	"time"
 
+	"heartbeat/gossip/internal/base/budget"
 	"heartbeat/gossip/internal/boards"
 	"heartbeat/gossip/internal/joining"
+	"heartbeat/gossip/internal/swim"
 	"heartbeat/gossip/transport"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
@@ -133,15 +135,7 @@ type Stats struct {
 }
 
 // DigestCounts count digest comparisons and the state exchanges that follow.
-type DigestCounts struct {
-	Comparisons uint64 // acks whose digest was compared with this node's
-	Mismatches  uint64 // those that differed
-	Syncs       uint64 // state exchanges started here, after a mismatch or periodically
-	SyncsFailed uint64 // those that failed, usually because the peer was busy
-	SyncBytes   uint64 // bytes sent and received in those exchanges
-	LastDiffer  time.Time
-	LastAgree   time.Time
-}
+type DigestCounts = swim.DigestCounts
 
 // BoardStats describe the gossiped state on this node and count its updates.
 type BoardStats struct {
@@ -176,15 +170,7 @@ type HealStats struct {
 }
 
 // BudgetStats describes the scheduler of the packets that a node sends beyond memberlist's own.
-type BudgetStats struct {
-	// Granted counts packets, including those that a probe reserved and did not need. Postponed counts requests that
-	// had to wait or were refused. The keys are the priorities: refutation, probe, evidence, repair and diagnosis.
-	Granted, Postponed map[string]uint64
-	// Sockets is the number of connections that probes hold or are opening.
-	Sockets int
-	// Congested means that the budget is lowered, and MassFailure that many suspects are handled as one event.
-	Congested, MassFailure bool
-}
+type BudgetStats = budget.Stats
 
 // Stats returns the node's counters.
 func (n *Node) Stats() Stats {
@@ -192,9 +178,9 @@ func (n *Node) Stats() Stats {
 	return Stats{
 		Transport: d.Transport, Tap: d.Tap, DroppedInputs: d.DroppedInputs, UserPackets: d.UserPackets,
 		DirectPackets: d.DirectPackets, IgnoredMembers: d.IgnoredMembers, Verdicts: d.Verdicts, Heard: d.Heard,
-		Heal: HealStats(d.Heal), Digest: DigestCounts(n.detector.Digests().Counts()), Boards: toBoardStats(n.boards.Stats()),
+		Heal: HealStats(d.Heal), Digest: n.detector.Digests().Counts(), Boards: toBoardStats(n.boards.Stats()),
 		SentBytes: d.SentBytes, Events: n.events.Last(), ServiceChanges: n.services().Counts(),
-		Budget: BudgetStats(d.Scheduler),
+		Budget: d.Scheduler,
 	}
 }
 

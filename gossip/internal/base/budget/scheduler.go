@@ -196,10 +196,14 @@ func (s *Scheduler) CloseSocket() {
 	s.sockets--
 }
 
-// Stats is the state of a Scheduler. The maps have the names of all classes.
+// Stats is the state of a Scheduler.
 type Stats struct {
-	Granted, Postponed     map[string]uint64
-	Sockets                int
+	// Granted counts packets, including those that a probe reserved and did not need. Postponed counts requests that
+	// had to wait or were refused. The keys are the priorities: refutation, probe, evidence, repair and diagnosis.
+	Granted, Postponed map[string]uint64
+	// Sockets is the number of connections that probes hold or are opening.
+	Sockets int
+	// Congested means that the budget is lowered, and MassFailure that many suspects are handled as one event.
 	Congested, MassFailure bool
 }
 
