@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -16,6 +17,7 @@ import (
 var tagTexts = map[string]func(*rand.Rand) string{
 	"noise":  func(r *rand.Rand) string { return noise(r, 10) },
 	"hashes": func(r *rand.Rand) string { return fmt.Sprintf("%x", r.Uint64()) },
+	"bits":   func(r *rand.Rand) string { return fmt.Sprint(r.IntN(2)) },
 	"labels": func(r *rand.Rand) string {
 		lines := strings.Split(traefikTags, "\n")
 		return strings.ReplaceAll(lines[r.IntN(len(lines))], "APP", fmt.Sprintf("%x", r.Uint32()))
@@ -58,6 +60,18 @@ func TestLargestInstancesStayValid(t *testing.T) {
 				t.Errorf("%s, seed %d: the reason is lost: %+v, %v", kind, seed, got, err)
 			}
 		}
+	}
+}
+
+// With back-references, Go 1.27 takes 872 bytes for this instance, which 0.12.0 accepts.
+func TestInstanceOfTwoCharactersStaysValid(t *testing.T) {
+	b := tagged("bits", 73, 3557)
+	if err := b.Validate(); err != nil {
+		t.Fatal(err)
+	}
+	got, err := DecodeEntry(Layout{}.pack(b)[0].Encode())
+	if err != nil || !maps.Equal(got[0].Tags, b.Tags) {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }
 
