@@ -41,6 +41,10 @@ var program = os.Getenv("HEARTBEAT_BIN")
 var builds string
 
 func TestMain(m *testing.M) {
+	if address := os.Getenv(plainSeedEnv); address != "" {
+		runPlainSeed(address)
+		return
+	}
 	testtier.ShortenTempDir()
 	envtest.ClearSettings()
 	flag.Parse()
