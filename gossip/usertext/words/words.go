@@ -52,6 +52,20 @@ func Duration(d time.Duration) string {
 	return text
 }
 
+// Span is a duration in one unit, rounded down: 90s, 5m, 3h, 2d.
+func Span(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d < 2*time.Minute:
+		return fmt.Sprintf("%ds", d/time.Second)
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%dm", d/time.Minute)
+	case d < 2*day:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	}
+	return fmt.Sprintf("%dd", d/day)
+}
+
 // Wrap breaks text into lines that measure at most width, unless one word is wider. It breaks only at newlines and
 // spaces. ansi.Wrap also breaks at hyphens, which splits flags and names.
 func Wrap(text string, width int, measure func(string) int) (lines []string) {

@@ -42,7 +42,7 @@ func (a *app) eventsCmd() *cli.Command {
 			&cli.StringFlag{Name: "service", Usage: "only events of the service with this `NAME`"},
 			&cli.DurationFlag{Name: "failed-for", Usage: "report a failure only after it has lasted for this `DURATION` while the node was connected"},
 			formatFlag(formatText, formatJSONL),
-			&cli.BoolFlag{Name: "reconnect", Usage: "resume when the agent restarts, and wait up to " + span(agentWithin) + " for it at the start, instead of exiting with 3"},
+			&cli.BoolFlag{Name: "reconnect", Usage: "resume when the agent restarts, and wait up to " + words.Span(agentWithin) + " for it at the start, instead of exiting with 3"},
 			&cli.BoolFlag{Name: "run", Usage: "run the program after -- for each event, instead of printing it"},
 			&cli.DurationFlag{Name: "limit", Value: time.Minute, Usage: "stop the program if one run takes longer than this `DURATION`"},
 			&cli.IntFlag{Name: "retries", Usage: "retry a failed run up to `N` times, after 1s, 2s, 4s ..."},

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 )
 
 func (a *app) infoCmd() *cli.Command {
@@ -102,7 +103,7 @@ func infoTable(term *terminal, info *httpapi.Info) string {
 		{plain("Encrypted"), plain(yesNo(info.Encrypted))},
 		{plain("Profile"), plain(orDash(clean(info.Profile)))},
 		{plain("Detector"), plain(clean(info.Detector))},
-		{plain("Running for"), plain(span(uptime) + ", since " + stamp(info.Started))},
+		{plain("Running for"), plain(words.Span(uptime) + ", since " + stamp(info.Started))},
 		{plain("Version"), plain(orDash(clean(info.Version)))},
 		{plain("Left"), plain(yesNo(info.Left))},
 		{plain("Broadcasts"), plain(fmt.Sprintf("%d waiting", info.PendingBroadcasts))},

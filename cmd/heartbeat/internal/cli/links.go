@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/gossip/usertext/words"
 )
 
 func (a *app) linksCmd() *cli.Command {
@@ -48,7 +49,7 @@ func linksText(term *terminal, links *httpapi.Links) string {
 	if len(links.Problems) > 0 {
 		t := newTable(term, "FROM", "TO", "SINCE", "CHECKED", "PROBLEM")
 		for _, p := range links.Problems {
-			t.add(plain(clean(p.From)), plain(clean(p.To)), plain(span(links.At.Sub(p.Since))),
+			t.add(plain(clean(p.From)), plain(clean(p.To)), plain(words.Span(links.At.Sub(p.Since))),
 				plain(ago(links.At, p.Checked)), plain(clean(p.Message)))
 		}
 		b.WriteString(t.String() + "\n")

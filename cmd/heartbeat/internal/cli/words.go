@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -20,21 +19,7 @@ func ago(now, t time.Time) string {
 		// A clock that is slightly ahead of ours is no news from the future.
 		return "now"
 	}
-	return span(d) + " ago"
-}
-
-// span writes a duration for people, with one unit.
-func span(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%ds", d/time.Second)
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%dm", d/time.Minute)
-	case d < 2*day:
-		return fmt.Sprintf("%dh", d/time.Hour)
-	}
-	return fmt.Sprintf("%dd", d/day)
+	return words.Span(d) + " ago"
 }
 
 // stamp writes a time in full, in UTC like the API.
