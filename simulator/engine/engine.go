@@ -137,11 +137,8 @@ func NotedKind(k membership.EntryKind) bool {
 
 // Start says how the cluster came together, before time 0.
 type Start struct {
-	// Agreed is the time from the first node's start, and SinceLast the time
-	// from the last one's, until every node listed every other as alive.
-	Agreed, SinceLast time.Duration
-	// JoinErrors counts attempts to join that failed and were repeated.
-	JoinErrors int
+	// Agreed is the time from the first node's start until every node listed every other as alive.
+	Agreed time.Duration
 	// Load is the traffic of each node up to then.
 	Load []Load
 	// Samples divide that traffic into periods of about a second, counted from the first start. Only the virtual engine

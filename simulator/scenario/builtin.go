@@ -15,7 +15,7 @@ var builtinFiles embed.FS
 
 // Builtin is a scenario that comes with the program.
 type Builtin struct {
-	// Name is what [Load] knows it by.
+	// Name is what [Read] knows it by.
 	Name string
 	// Teaches is what one learns from it: the comment at the head of its file.
 	Teaches string

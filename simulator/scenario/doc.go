@@ -1,6 +1,6 @@
 // Package scenario parses and validates scenario files, which describe a cluster, a network, faults and expectations.
 //
-// A scenario is a YAML file, read strictly by [Parse] or [Load]. Everything that is wrong with it is reported
+// A scenario is a YAML file, read strictly by [Parse]. Everything that is wrong with it is reported
 // at once, each error with its line. [Scenario.Resolve] turns it, for one seed, into a [Plan]: a list of
 // actions on concrete nodes at concrete times. An engine carries these actions out; the oracle derives from
 // the very same actions, through [Truth], which nodes run and which links work at every moment. So the two

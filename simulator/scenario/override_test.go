@@ -71,7 +71,7 @@ expect: [false_positives: 0, converged: 10s]
 func TestBuiltinsAcceptLargerClusters(t *testing.T) {
 	for _, b := range Builtins() {
 		for _, nodes := range []string{"10", "61", "1000"} {
-			s, err := Load(b.Name, Options{Detectors: []string{"verdicts", Upstream}})
+			s, err := load(b.Name, Options{Detectors: []string{"verdicts", Upstream}})
 			if err == nil {
 				err = errors.Join(s.Set("nodes", nodes), s.Validate())
 			}

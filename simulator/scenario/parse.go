@@ -50,17 +50,8 @@ func Parse(name string, data []byte, opts Options) (*Scenario, error) {
 	return &s, nil
 }
 
-// Load reads the built-in scenario of that name, or else the file at that path. A file that is called like a
-// built-in scenario is reached as ./name.
-func Load(nameOrPath string, opts Options) (*Scenario, error) {
-	name, data, err := Read(nameOrPath)
-	if err != nil {
-		return nil, err
-	}
-	return Parse(name, data, opts)
-}
-
-// Read returns the text of what [Load] would parse, and the name for it in errors.
+// Read returns the text of the built-in scenario of that name, or else of the file at that path, and the name for it in
+// errors. A file that is called like a built-in scenario is reached as ./name.
 func Read(nameOrPath string) (name string, data []byte, err error) {
 	if b, ok := builtin(nameOrPath); ok {
 		return nameOrPath + ".yaml", b.Data, nil

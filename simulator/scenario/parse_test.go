@@ -157,7 +157,7 @@ func TestDefaults(t *testing.T) {
 
 func TestAliasesOfBuiltins(t *testing.T) {
 	for alias, name := range aliases {
-		sc, err := Load(alias, Options{})
+		sc, err := load(alias, Options{})
 		if err != nil || sc.Name != name {
 			t.Errorf("%s is %+v, want the scenario %s (%v)", alias, sc, name, err)
 		}
@@ -178,7 +178,7 @@ func TestBuiltins(t *testing.T) {
 	}
 	for _, b := range Builtins() {
 		t.Run(b.Name, func(t *testing.T) {
-			s, err := Load(b.Name, Options{Detectors: []string{"verdicts", Upstream}})
+			s, err := load(b.Name, Options{Detectors: []string{"verdicts", Upstream}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -203,7 +203,7 @@ func TestLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{"crash": "crash", "./crash": "test"} {
-		if s, err := Load(path, Options{}); err != nil || s.Name != want {
+		if s, err := load(path, Options{}); err != nil || s.Name != want {
 			t.Errorf("%s: %v, %v, want the scenario %s", path, s, err, want)
 		}
 	}
@@ -212,7 +212,7 @@ func TestLoad(t *testing.T) {
 		"crush.yaml": "read the scenario: open crush.yaml",
 		".":          "read the scenario: read .: is a directory",
 	} {
-		if _, err := Load(path, Options{}); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if _, err := load(path, Options{}); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s...", path, err, want)
 		}
 	}
@@ -353,4 +353,12 @@ func FuzzParse(f *testing.F) {
 			t.Fatal(err)
 		}
 	})
+}
+
+func load(nameOrPath string, opts Options) (*Scenario, error) {
+	name, data, err := Read(nameOrPath)
+	if err != nil {
+		return nil, err
+	}
+	return Parse(name, data, opts)
 }

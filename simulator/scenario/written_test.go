@@ -34,7 +34,7 @@ func TestScenariosAreReadHoweverTheyWereWritten(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got, err := Load(path, Options{})
+		got, err := load(path, Options{})
 		if err != nil {
 			t.Errorf("%s: %v", what, err)
 			return

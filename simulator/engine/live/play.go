@@ -150,10 +150,8 @@ func (p *play) run(ctx context.Context) error {
 func (p *play) assemble(ctx context.Context) error {
 	within := p.scenario.Cluster.Join.Timeout
 	p.began = time.Now()
-	var last time.Duration
 	errs := make(chan error, len(p.nodes))
 	for i, n := range p.nodes {
-		last = max(last, p.plan.Starts[i])
 		p.running.Go(func() {
 			if err := sleepUntil(ctx, p.began.Add(p.plan.Starts[i])); err != nil {
 				errs <- err
@@ -189,7 +187,7 @@ func (p *play) assemble(ctx context.Context) error {
 		}
 	}
 	agreed := time.Since(p.began)
-	p.start = engine.Start{Agreed: agreed, SinceLast: agreed - last, Load: make([]engine.Load, len(p.nodes))}
+	p.start = engine.Start{Agreed: agreed, Load: make([]engine.Load, len(p.nodes))}
 	return p.each(func(n *node) error {
 		m, err := n.metrics(ctx)
 		p.start.Load[n.index] = m.load

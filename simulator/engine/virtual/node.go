@@ -101,7 +101,7 @@ func (n *node) start(ctx context.Context) error {
 	n.release(joining, g)
 	if seeds := n.seeds(); len(seeds) > 0 && !(n.play.converged && n.first()) {
 		n.play.running.Go(func() {
-			_, _ = g.Rejoin(joining, seeds, known, func(int, time.Duration, error) { n.play.joinFailed() })
+			_, _ = g.Rejoin(joining, seeds, known, nil)
 		})
 	}
 	return nil

@@ -172,7 +172,6 @@ type play struct {
 	rec     engine.Recorder // guarded by recMu
 	zero    time.Time       // guarded by recMu; zero until time 0
 	over    bool            // guarded by recMu
-	failed  int             // guarded by recMu; attempts to join
 	start   engine.Start    // guarded by recMu
 	running sync.WaitGroup
 }
@@ -187,12 +186,6 @@ func (p *play) recordAt(moment time.Time, f func(rec engine.Recorder, at time.Du
 	if !p.zero.IsZero() && !p.over && !moment.Before(p.zero) {
 		f(p.rec, moment.Sub(p.zero))
 	}
-}
-
-func (p *play) joinFailed() {
-	p.recMu.Lock()
-	defer p.recMu.Unlock()
-	p.failed++
 }
 
 // link is the fabric's view of the truth.
@@ -224,10 +217,8 @@ func (p *play) forming(stage string) {
 func (p *play) assemble(ctx context.Context, within time.Duration) error {
 	began := time.Now()
 	meter := joinMeter{nodes: p.nodes, began: began}
-	var last time.Duration
 	errs := make(chan error, len(p.nodes))
 	for i, n := range p.nodes {
-		last = max(last, p.plan.Starts[i])
 		p.running.Go(func() {
 			if wait.Sleep(ctx, p.plan.Starts[i]) == nil {
 				errs <- n.start(ctx)
@@ -270,7 +261,7 @@ func (p *play) assemble(ctx context.Context, within time.Duration) error {
 	p.recMu.Lock()
 	defer p.recMu.Unlock()
 	agreed := time.Since(began)
-	p.start = engine.Start{Agreed: agreed, SinceLast: agreed - last, JoinErrors: p.failed, Load: p.loads()}
+	p.start = engine.Start{Agreed: agreed, Load: p.loads()}
 	if !p.converged {
 		meter.take()
 		p.start.Samples = meter.samples

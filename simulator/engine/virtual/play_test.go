@@ -267,7 +267,11 @@ duration: 10s
 }
 
 func TestRunsCanBeCanceled(t *testing.T) {
-	sc, err := scenario.Load("idle", scenario.Options{})
+	name, text, err := scenario.Read("idle")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sc, err := scenario.Parse(name, text, scenario.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func (n *node) startUpstream(ctx context.Context, endpoint *life) error {
 	n.mu.Unlock()
 	n.list.Store(list)
 	if seeds := n.seeds(); len(seeds) > 0 {
-		p.running.Go(func() { list.Join(joining, seeds, p.joinFailed) })
+		p.running.Go(func() { list.Join(joining, seeds) })
 	}
 	return nil
 }

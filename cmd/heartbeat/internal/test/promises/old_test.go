@@ -113,7 +113,11 @@ func TestOldScenario(t *testing.T) {
 	for _, name := range []string{
 		"scenario", "d3755a3/release/scenario", "0.4.0/scenario", "0.5.0/scenario", "0.6.0/scenario", "0.7.0/scenario",
 	} {
-		s, err := scenario.Load(old(name+".yaml"), scenario.Options{CheckSetting: simulator.CheckSetting, Detectors: gossip.Detectors()})
+		file, text, err := scenario.Read(old(name + ".yaml"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := scenario.Parse(file, text, scenario.Options{CheckSetting: simulator.CheckSetting, Detectors: gossip.Detectors()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -74,12 +74,11 @@ func Start(c Config, name string, endpoint memberlist.Transport, hooks Hooks) (*
 }
 
 // Join tries the seeds every second until one responds or ctx ends.
-func (n *Node) Join(ctx context.Context, seeds []string, failed func()) {
+func (n *Node) Join(ctx context.Context, seeds []string) {
 	for ctx.Err() == nil {
 		if _, err := n.list.Join(seeds); err == nil {
 			return
 		}
-		failed()
 		select {
 		case <-time.After(time.Second):
 		case <-ctx.Done():
