@@ -216,9 +216,14 @@ func (e *evidence) judgeSilent(p *peer, add adder) {
 	}
 	text := "cannot reach PEER by UDP or TCP: " + dialError(p.tcpErr)
 	fix := "start the agent there, correct the address, or open its port for both UDP and TCP"
-	if p.connected {
+	switch {
+	case p.members != nil:
+		text = "PEER runs plain memberlist, and lists no heartbeat agent"
+		fix = "correct the seed, unless this is to be the first agent of that cluster"
+	case p.connected:
 		text = "PEER accepted a connection, but did not respond like a heartbeat agent"
-		fix = "give a member's gossip port (7946 by default), not its API port"
+		fix = "give a member's gossip port (7946 by default), not its API port; " +
+			"if the seed runs plain memberlist, set cluster.name to its label"
 	}
 	if !p.seed {
 		fix = "check that the agent there is running, and that its port is open for both UDP and TCP"

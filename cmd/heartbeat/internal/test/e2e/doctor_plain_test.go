@@ -75,15 +75,17 @@ func TestDoctorWithAPlainMemberlistSeed(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault  func(seed, host island)
 		env    []string
+		alone  bool // the seed's cluster has no agent
 		joined bool
 		want   []string
 	}{
 		"healthy": {want: healthy},
 		"joined":  {joined: true, want: healthy},
+		"alone":   {alone: true, want: []string{"problem seeds: lists no heartbeat agent"}},
 		"incoming UDP": {fault: func(_, h island) { h.filter("udp dport 7946 drop") },
 			want: []string{"problem udp: UDP from n1"}},
 		"wrong address": {env: []string{"NETWORK_ADVERTISE=10.9.0.77"}, want: []string{"problem advertise:"}},
-		"wrong cluster": {env: []string{"CLUSTER_NAME=x"}, want: []string{"problem cluster:"}},
+		"wrong cluster": {env: []string{"CLUSTER_NAME=x"}, want: []string{"problem seeds: set cluster.name"}},
 		"wrong key":     {env: []string{"ENCRYPTION_KEYRING=" + keyring(t)}, want: []string{"problem key: do not match"}},
 		"same name":     {env: []string{"NODE_NAME=n1"}, want: []string{"problem name:"}},
 		"MTU": {fault: func(s, _ island) { s.do("ip", "link", "set", "sea", "mtu", "1200") },
@@ -91,13 +93,19 @@ func TestDoctorWithAPlainMemberlistSeed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			there, here := twoIslands(t)
-			common := []string{"NETWORK_PORT=7946", "ENCRYPTION_KEYRING=" + key, "CLUSTER_SEEDS=" + there.address}
+			seed := there.address + ":7946"
+			common := []string{"NETWORK_PORT=7946", "ENCRYPTION_KEYRING=" + key, "CLUSTER_SEEDS=" + seed}
 			host := here.newAgent("n2", slices.Concat(common, c.env)...)
+			member := there.newAgent("n3", slices.Concat(common, []string{"NETWORK_PORT=7947"})...)
 			t.Parallel()
 			there.startPlainSeed()
+			if !c.alone {
+				member.start()
+				eventually(t, member.sees(2, 0, 0))
+			}
 			if c.joined {
 				host.start()
-				eventually(t, host.sees(2, 0, 0))
+				eventually(t, host.sees(3, 0, 0))
 			}
 			if c.fault != nil {
 				c.fault(there, here)
