@@ -93,7 +93,7 @@
 // The tap is the owner's reader of memberlist's gossip. Its inputs ([Accused], [Refuted]) make a member suspect or
 // alive. They never make one failed, and they revive only members that memberlist has not declared dead
 // (refutation.go). Other nodes' records of failed and left members ([Record]) fill gaps, and never change a member that
-// memberlist considers alive here. [Merge] has the table of rules.
+// memberlist considers alive here. merge.go has the table of rules.
 //
 // # Bounds
 //

@@ -20,7 +20,7 @@ const (
 )
 
 // mergeRules says for every known state, claimed state, and claimed incarnation lower
-// than, equal to or higher than the known one, what the claim does. See Merge.
+// than, equal to or higher than the known one, what the claim does. See weigh.
 var mergeRules = [Left + 1][Left + 1][3]outcome{
 	0: {
 		0:       {keep, agree, take},
@@ -59,21 +59,7 @@ var mergeRules = [Left + 1][Left + 1][3]outcome{
 	},
 }
 
-// weigh looks the claim up in the table.
-func weigh(known, claim Claim) outcome {
-	known, claim = known.valid(), claim.valid()
-	return mergeRules[known.State][claim.State][1+cmp.Compare(claim.Incarnation, known.Incarnation)]
-}
-
-// valid returns c, or the claim that says nothing when the state is none of the declared ones.
-func (c Claim) valid() Claim {
-	if c.State > Left {
-		return Claim{}
-	}
-	return c
-}
-
-// Merge returns the stronger of two claims. The rules are SWIM's (Das, Gupta, Motivala
+// weigh looks the claim up in the table. The rules are SWIM's (Das, Gupta, Motivala
 // 2002, section 4.2): an alive claim overrides alive and suspect ones of a lower incarnation, a
 // suspect claim overrides suspect ones of a lower and alive ones of the same or a
 // lower incarnation. Where SWIM makes failed final, a higher incarnation wins here, because nodes
@@ -92,12 +78,17 @@ func (c Claim) valid() Claim {
 // (failed, left): whose claim may do that in a [Core] is told under "Who decides what"
 // in the package's documentation.
 //
-// Merge is commutative, associative and idempotent, so the order in which claims arrive
-// and how often they do makes no difference.
-func Merge(a, b Claim) Claim {
-	switch weigh(a, b) {
-	case take, ask:
-		return b.valid()
+// Taking the stronger of two claims is commutative, associative and idempotent, so the order in which claims
+// arrive and how often they do makes no difference.
+func weigh(known, claim Claim) outcome {
+	known, claim = known.valid(), claim.valid()
+	return mergeRules[known.State][claim.State][1+cmp.Compare(claim.Incarnation, known.Incarnation)]
+}
+
+// valid returns c, or the claim that says nothing when the state is none of the declared ones.
+func (c Claim) valid() Claim {
+	if c.State > Left {
+		return Claim{}
 	}
-	return a.valid()
+	return c
 }
