@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"heartbeat/membership"
 )
 
 const threeRegions = "network: {latency: 1ms}\n" +
@@ -78,6 +80,21 @@ timeline:
 		events := r.incidentsDuring(t, 0, 40*time.Second)
 		if len(events) == 0 || events[0]["fault"] != "slow" {
 			t.Errorf("n3 has been slow for 40s, and the incident events are %v", events)
+		}
+	})
+}
+
+// The partition outlasts all suspicions, so only the healer can end it.
+func TestPartitionFromDistantMembersHeals(t *testing.T) {
+	const timeline = `network: {latency: 230ms, jitter: 1ms}
+timeline:
+  - {at: 0s, for: 2m, partition: {groups: [n1..n2]}}`
+	runSteady(t, 5, "1m", timeline, func(r linkRun) {
+		time.Sleep(2*time.Minute + 8*time.Second)
+		for i, n := range r.nodes {
+			if alive := n.current().View().Count(membership.Alive); alive != len(r.nodes) {
+				t.Errorf("8s after the partition, n%d lists %d members as alive", i+1, alive)
+			}
 		}
 	})
 }
