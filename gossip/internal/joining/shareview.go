@@ -37,8 +37,12 @@ func (j *Joiner) shareView(ctx context.Context) {
 	for {
 		changes := j.viewChanges.Load()
 		outvoted := j.outvoted()
-		if wasOutvoted && !outvoted && j.detector.View().Count(membership.Failed) > 0 {
-			j.exchangeViews(j.latestArrivals())
+		if wasOutvoted && !outvoted {
+			arrivals := j.latestArrivals()
+			j.detector.AwaitRound() // an exchange in the midst of a healing would make most members refute
+			if j.detector.View().Count(membership.Failed) > 0 {
+				j.exchangeViews(arrivals)
+			}
 		}
 		if !outvoted {
 			j.sharing.Store(false)
