@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What `make bench-memory` runs: it prints the two tables of "Memory" in docs/reference/measurements.md. It needs Linux.
+# What `make bench-memory` runs: it prints the figures for "Memory" in docs/reference/measurements.md. It needs Linux.
 #
 #   scripts/memory.sh BINARY [MINUTE [WORKERS]]
 #
@@ -34,7 +34,7 @@ megabytes() { for pid in ${pids[$1]}; do awk '/^RssAnon/ { printf "%.1f\n", $2 /
 
 switches() { for pid in ${pids[$1]}; do cat "/proc/$pid/task/"*/schedstat; done | awk '{ n += $3 } END { print n }'; }
 
-environments=('' GOGC=50 GOMAXPROCS=1)
+environments=('' GOGC=100 GOMAXPROCS=1)
 for cluster in 0 1 2; do start $cluster 5 ${environments[cluster]}; done
 start 3 3
 sleep 5
