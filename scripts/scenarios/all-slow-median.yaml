@@ -1,4 +1,4 @@
-# all-slow with enough runs for its median. That of eight runs varies by 2 s, which is more than its margin.
+# all-slow with enough runs for its median and tail. The median of eight varies by 2 s, which is more than its margin.
 version: 1
 name: all-slow-median
 cluster: {nodes: 12, warmup: 35s, join: {converged: true}}
@@ -11,3 +11,4 @@ timeline:
 expect:
   - {false_positives: {max: 0}}
   - {detected: {p50: 25s}} # memberlist takes 16 s
+  - {detected: {p99: 40s}}

@@ -10,4 +10,5 @@ timeline:
   - {at: 21s, kill: {nodes: n12, machine: true}}
 expect:
   - {false_positives: {max: 0}}
-  - {detected: {max: 40s}} # memberlist takes 22 s, with 23 false positives per run
+  # About one run in a hundred takes 40 to 43 s. all-slow-median has enough runs to bound the tail more tightly.
+  - {detected: {max: 45s}} # memberlist takes 22 s, with 23 false positives per run
