@@ -79,7 +79,7 @@ func run(instances int) error {
 }
 
 // compare alternates between the servers, so that both see the same background load. Each target is half of the
-// published ratio, which is well outside the noise.
+// published ratio, which is far outside the noise.
 func compare(name string, instances int, target float64, ours, peer load) error {
 	var pairs [][]float64 // ratio, ours, peer
 	for range *rounds {
