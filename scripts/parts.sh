@@ -2,8 +2,8 @@
 # Runs the given make targets one at a time, and ends with a summary. The summary repeats the first lines of each
 # failure, because a crash names no test, and a long log may be cut.
 #
-# A part is 'TARGET [VARIABLE=VALUE...] [needs THING...]'. A THING is root, Docker, a program, or a $VARIABLE. Without it
-# the part is skipped, which is a failure if CI=true.
+# A part is 'TARGET [VARIABLE=VALUE...] [needs THING...]'. A THING is root, Docker, a program, or a $VARIABLE. Without
+# it the part is skipped, which is a failure if CI=true.
 set -uo pipefail
 log=$(mktemp) || exit
 trap 'rm -f "$log"' EXIT

@@ -17,7 +17,8 @@ type acceptMerges struct{}
 
 func (acceptMerges) NotifyMerge([]*memberlist.Node) error { return nil }
 
-// The transport or memberlist itself must reject each stream. The empty one, encrypted, crashes an unguarded memberlist.
+// The transport or memberlist itself must reject each stream. The empty one, encrypted, crashes an unguarded
+// memberlist.
 func TestMalformedStreamsAreRejected(t *testing.T) {
 	join := func(member any) []byte { return message(t, msgPushPull, pushPullHeader{1, 0, true}, member) }
 	short := aMember("short")

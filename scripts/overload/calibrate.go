@@ -47,7 +47,8 @@ type meter struct {
 	err  error
 }
 
-// measureCosts puts one kind of load at a time on an agent, and prints the constants of simulator/engine/virtual/fabric/cpu.go.
+// measureCosts puts one kind of load at a time on an agent, and prints the constants of
+// simulator/engine/virtual/fabric/cpu.go.
 func measureCosts(ctx context.Context) error {
 	return withLAN(ctx, "calibration", 1, calibrationMembers, func(l *lan) error {
 		a, m := l.agents[0], &meter{lan: l}

@@ -54,7 +54,8 @@ func (s *Session) Check() error {
 func (s *Session) Opened() time.Time { return time.UnixMilli(int64(s.Epoch - s.Before)) }
 
 // CheckNew is Check for a session that a client opens. It also rejects what could not be handed back: no environment
-// variable carries a NUL, and no route matches a lone slash. Replicas and files accept both: stored sessions may have them.
+// variable carries a NUL, and no route matches a lone slash. Replicas and files accept both: stored sessions may have
+// them.
 func (s *Session) CheckNew() error {
 	if s.ID == "/" {
 		return errors.New(`the ID must not be "/"`)
