@@ -32,10 +32,12 @@ func (s *soughtMembers) set(members []membership.Member, view *membership.View) 
 	}
 }
 
-// settled reports whether a member runs, or has left by itself. The last host of a shutdown may well come back after an
-// operator has forced it out, and without seeds it has no other way in.
+// settled reports whether a member runs, or has left by itself since the cluster started. The last host of a shutdown
+// may come back after its leave was restored from a saved list, or after an operator has forced it out. Without seeds,
+// it then has no other way in.
 func settled(m membership.Member) bool {
-	return isRunning(m) || (m.State == membership.Left && !m.ForcedOut)
+	restored := m.Incarnation == 0
+	return isRunning(m) || (m.State == membership.Left && !m.ForcedOut && !restored)
 }
 
 func (s *soughtMembers) noteChange(m membership.Member) {
