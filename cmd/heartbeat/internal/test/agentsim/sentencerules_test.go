@@ -155,7 +155,13 @@ var stepRules = []sentenceRule{
 		return c.missedByAny(c.about[0], c.last(45)) || c.was(down, c.named(c.match[1])[0], c.last(45))
 	}),
 	says("own-probe", `^step: (n\d+) suspects n\d+, and gets no answer from most`, gotNoAnswer),
-	says("witness", `^step: (?:the witnesses )?(n\d.*?) gets? no answer (?:either|to further)`, gotNoAnswer),
+	says("witness", `^step: the witnesses (n\d.*?) get no answer either`, gotNoAnswer),
+	says("testimony", `^step: (n\d.*?) got no answer to further`, func(c claim) bool {
+		return slices.ContainsFunc(c.hosts, func(carrier *host) bool { // in whose socket the testimony may have waited
+			c.teller = carrier
+			return gotNoAnswer(c)
+		})
+	}),
 	says("refutes", `^step: n\d+ refutes the suspicion$`, func(c claim) bool {
 		return c.about[0] == c.teller || !c.was(starting, c.about[0], c.episode())
 	}),
@@ -288,7 +294,7 @@ var omissionRules = []sentenceRule{
 		return c.storyHas("declared failed") || !slices.ContainsFunc(c.why.Evidence, ownVerdict)
 	}),
 	says("no-problems", `^status: no problems`, func(c claim) bool {
-		c.by, c.about = c.teller.side, c.teller.side
+		c.by, c.about = c.side, c.side
 		stuck := func(h *host) bool { return !h.ephemeral() && c.stayed(stopped, h, c.last(30)) }
 		return !slices.ContainsFunc(c.by, stuck) && !c.lasts(noUDP, 30) && !c.lasts(noTCP|narrowed|lossy, 60)
 	}),
