@@ -115,6 +115,9 @@ func TestSendErrors(t *testing.T) {
 	}
 	_, err = tr.WriteTo([]byte{1}, "127.0.0.1:9")
 	check("after shutdown", err, "shut down")
+	if !errors.Is(err, net.ErrClosed) { // the log would report a probe during a clean stop as an error
+		t.Errorf("sending after shutdown: %v, want net.ErrClosed", err)
+	}
 	if _, err := tr.DialTimeout("127.0.0.1:9", time.Second); !errors.Is(err, errDown) {
 		t.Errorf("dialling after shutdown: %v", err)
 	}
