@@ -73,7 +73,7 @@ func TestFaultsAreTold(t *testing.T) {
 		}},
 		"split-smaller-side": {5, func(c *toldCluster) {
 			// The few witnesses may abstain instead, and the incident may start before the last of the slow verdicts.
-			c.omit(`(?m)^TIME  .* (get|gets) no answer .*\n|^info (first seen|changed) .* failed or (is|are) unreachable.*\n`)
+			c.omit(`(?m)^TIME  .* (get|gets|got) no answer .*\n|^info (first seen|changed) .* failed or (is|are) unreachable.*\n`)
 			c.net.Partition(c.host(1), c.host(2))
 			c.tellWhen(1, 4, 3)
 			c.net.Heal()
@@ -96,7 +96,7 @@ func TestFaultsAreTold(t *testing.T) {
 			for subject < 24 && !slices.ContainsFunc(c.nodes[1].Journal(fmt.Sprint("n", subject)), byRoll) {
 				subject++
 			}
-			c.omit(`(?m)^TIME  .* (gets? no answer|are silent too,) .*\n|^warn n\d+ failed: it answered no probe.*\n`)
+			c.omit(`(?m)^TIME  .* (g(ets?|ot) no answer|are silent too,) .*\n|^warn n\d+ failed: it answered no probe.*\n`)
 			c.anonymous = regexp.MustCompile(`\bn(1[4-9]|2\d)\b`)
 			c.tell(1, subject)
 			for i := 14; i <= 24; i++ {

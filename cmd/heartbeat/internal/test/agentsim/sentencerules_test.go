@@ -40,7 +40,7 @@ var causeRules = []sentenceRule{
 		return seen(stalled)(c)
 	}),
 	says("accepted", `hosts? (accept(?:s|ed)?) connections`, seen(gotNoReply)),
-	says("silent", `^(?:why|status|step|log|incident): .*?(answer(?:s|ed)?) no probe`, seen(wasSilent)),
+	says("silent", `^(?:why|status|step|log|incident): .*?(answer(?:s|ed)?) no probe`, seen(gaveNoAnswer)),
 	says("running", `it (runs|was running), but`, seen(ran)),
 	says("still-sent", `packets still (arrived) after`, seen(ran)),
 	says("can-send", `^status: .*which (can) still send`, seen(ran)),
@@ -102,13 +102,14 @@ func ran(c claim, _, h *host, when span) bool {
 	return justStarted || c.was(starting, h, when) || !c.stayed(noProcess, h, when)
 }
 
-// wasSilent also holds if the witnesses were cut off from a process whose host refused this one's probes.
+func gaveNoAnswer(c claim, by, h *host, when span) bool {
+	return wasSilent(c, by, h, when) || c.was(noProcess, h, when)
+}
+
 func wasSilent(c claim, by, h *host, when span) bool {
 	stallUnseen := c.was(stopped, h, when) && c.linkWas(noTCP, by, h, when) // only a connection shows that the host is up
 	hostWasSilent := c.was(off|starved, h, when) || c.moved(h) || stallUnseen
-	cutOff := func(from *host) bool { return c.linkWas(unreliable, from, h, when) }
-	outvoted := c.was(noProcess, h, when) && slices.ContainsFunc(c.hosts, cutOff)
-	return hostWasSilent || c.was(starved, by, when) || cutOff(by) || outvoted
+	return hostWasSilent || c.was(starved, by, when) || c.linkWas(unreliable, by, h, when)
 }
 
 // seen judges an observation at the time that its sentence claims. The pattern's first group is the verb.
@@ -189,8 +190,9 @@ var timeRules = []sentenceRule{
 	says("verdict-date-group", `^status: .*were declared failed .*ago`, datesVerdict),
 	says("leave-learned", `left gracefully; n\d+ learned of it`, func(c claim) bool {
 		when := c.dated(0)
-		ranThen := !c.stayed(down, c.teller, when) || c.faultsChanged(when) // the timeline can miss a resumption
-		return c.was(leaving, c.about[0], span{0, when.to}) && ranThen
+		started := c.teller.lastStart <= when.to                             // its node gossips before its API serves
+		awake := !c.stayed(stopped, c.teller, when) || c.faultsChanged(when) // the timeline can miss a resumption
+		return c.was(leaving, c.about[0], span{0, when.to}) && started && awake
 	}),
 	says("leave-date", `left gracefully, at least`, func(c claim) bool {
 		return c.was(leaving, c.about[0], span{0, c.dated(0).to + 1})
