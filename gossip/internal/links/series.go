@@ -113,9 +113,8 @@ func (m *Monitor) quickestEcho(ctx context.Context, member string, timeout time.
 
 // losesLarge reports whether echo requests that fill a packet are lost, while small ones between them are answered.
 func (m *Monitor) losesLarge(ctx context.Context, member string, rtt time.Duration) bool {
-	const attempts, overhead = 6, 48
-	padding := make([]byte, max(0, m.cfg.MaxMessage-overhead-len(m.host.Name())))
-	_, _ = rand.NewChaCha8([32]byte{}).Read(padding) // zeros would be compressed
+	const attempts = 6
+	padding := m.fullPadding()
 	large, done := m.newSeries(member)
 	defer done()
 	for range attempts {
@@ -127,4 +126,19 @@ func (m *Monitor) losesLarge(ctx context.Context, member string, rtt time.Durati
 		}
 	}
 	return large.answered.Err() == nil
+}
+
+// passesLarge reports whether one echo request that fills a packet is answered in that time.
+func (m *Monitor) passesLarge(ctx context.Context, member string, timeout time.Duration) bool {
+	large, done := m.newSeries(member)
+	defer done()
+	return large.sendPaced(ctx, m.fullPadding()) && large.awaitNext(ctx, time.Now().Add(timeout))
+}
+
+// fullPadding makes an echo request fill a packet.
+func (m *Monitor) fullPadding() []byte {
+	const overhead = 48
+	padding := make([]byte, max(0, m.cfg.MaxMessage-overhead-len(m.host.Name())))
+	_, _ = rand.NewChaCha8([32]byte{}).Read(padding) // zeros would be compressed
+	return padding
 }

@@ -31,6 +31,7 @@ func TestClassify(t *testing.T) {
 		"crash in the test":  {Test{Echoes: slices.Concat(trips(50, fast), trips(150, Lost))}, OK, false, false},
 		"slow":               {Test{Echoes: trips(40, 2*slow)}, Slow, false, false},
 		"no TCP":             {Test{Echoes: trips(10, fast), TCPTested: true}, TCPBlocked, true, false},
+		"slow, and no TCP":   {Test{Echoes: trips(40, 2*slow), TCPTested: true}, TCPBlocked, true, false},
 		"crashed":            {Test{Echoes: silence, Refused: true}, NoAnswer, false, false},
 		"another key":        {Test{Echoes: silence, TCPWorks: true, Failed: true}, NoAnswer, false, false},
 		"deaf":               {Test{Echoes: silence, Failed: true, HeardFrom: true}, OneWay, true, false},
