@@ -35,7 +35,7 @@ func (j *Joiner) Rejoin(ctx context.Context, seeds []string, members []membershi
 			return result, err
 		}
 	}
-	result, err := j.tryOnce(ctx, members)
+	result, err := j.joinEarlier(ctx, members)
 	if refusedByCluster(err) { // the cluster runs, so this node is not its first
 		return j.Retry(ctx, seeds, members, report)
 	}
@@ -80,9 +80,9 @@ func (j *Joiner) retrySeedsFirst(ctx context.Context, seeds []string, members []
 	return result, err
 }
 
-// tryOnce joins the members that have started before this node. Later ones come by themselves, so finding none is no
-// error. If none has answered within a probe timeout, the attempt continues in the background.
-func (j *Joiner) tryOnce(ctx context.Context, members []membership.Member) (JoinResult, error) {
+// joinEarlier joins the members that have started before this node. Later ones come by themselves, so finding none is
+// no error. If none has answered within a probe timeout, the search continues in the background.
+func (j *Joiner) joinEarlier(ctx context.Context, members []membership.Member) (JoinResult, error) {
 	if err := j.detector.Begin(); err != nil {
 		return JoinResult{}, err
 	}
@@ -98,6 +98,9 @@ func (j *Joiner) tryOnce(ctx context.Context, members []membership.Member) (Join
 		var err error
 		result, err = j.Retry(attempt, nil, members, func(int, time.Duration, error) { stop() })
 		done <- err
+		if err != nil && !refusedByCluster(err) {
+			j.detector.Go(func(ctx context.Context) { j.retryWhileAlone(ctx, members) })
+		}
 	})
 	timeout := time.After(j.cfg.ProbeTimeout)
 	for {
@@ -113,6 +116,21 @@ func (j *Joiner) tryOnce(ctx context.Context, members []membership.Member) (Join
 			}
 		case <-ctx.Done():
 			return JoinResult{}, fmt.Errorf("gave up joining: %w", context.Cause(ctx))
+		}
+	}
+}
+
+// retryWhileAlone is for a node whose network was down at its start. The members that run list it as left, so they do
+// not look for it. It gives up when they would have forgotten it.
+func (j *Joiner) retryWhileAlone(ctx context.Context, members []membership.Member) {
+	ctx, cancel := context.WithTimeout(ctx, j.cfg.ForgetLeft)
+	defer cancel()
+	s := j.searchFor(nil, members)
+	defer s.lookups.Close()
+	var err error
+	for attempt := 2; wait.For(ctx, joinWait(attempt, err)) && j.detector.Held() == 1; attempt++ {
+		if _, err = j.join(ctx, s.lookups.Begin(ctx), s); endsJoining(ctx, err) {
+			return
 		}
 	}
 }

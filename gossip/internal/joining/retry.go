@@ -35,13 +35,7 @@ func (j *Joiner) Retry(ctx context.Context, seeds []string, members []membership
 	if last := j.expected.Load(); last != nil && len(seeds) > 0 {
 		last.seeds.Store(new(slices.Clone(seeds)))
 	}
-	s := search{lookups: j.newLookups(), seeds: seeds, saved: make(map[string]membership.State)}
-	for _, m := range members {
-		s.saved[m.Name] = m.State
-		if len(s.addrs) < maxSavedTried && m.Addr.IsValid() {
-			s.addrs = append(s.addrs, m.Addr)
-		}
-	}
+	s := j.searchFor(seeds, members)
 	if len(members) > 0 {
 		j.sought.set(members, j.detector.View())
 	}
@@ -71,6 +65,18 @@ func (j *Joiner) Retry(ctx context.Context, seeds []string, members []membership
 			return result, swim.ErrClosed
 		}
 	}
+}
+
+// searchFor returns a search whose lookups the caller must close.
+func (j *Joiner) searchFor(seeds []string, members []membership.Member) search {
+	s := search{lookups: j.newLookups(), seeds: seeds, saved: make(map[string]membership.State)}
+	for _, m := range members {
+		s.saved[m.Name] = m.State
+		if len(s.addrs) < maxSavedTried && m.Addr.IsValid() {
+			s.addrs = append(s.addrs, m.Addr)
+		}
+	}
+	return s
 }
 
 // maxSeedPings bounds the pings per probe interval between two attempts to join.
