@@ -99,6 +99,7 @@ func (c *Core) record(in Record) {
 // remember applies a record about a member that is not held.
 func (c *Core) remember(r *row, in Record, since time.Duration) {
 	before := r.fact.state
+	ranSince := r.another(in.Life) || since > r.fact.since+c.cfg.StableAfter // verdicts on one failure are closer
 	f := c.newFact(r, in.Addr, in.Tags, in.Incarnation)
 	f.since, f.forcedOut = since, in.ForcedOut && in.State == Left
 	if !f.addr.IsValid() { // a leave that was only overheard names no address
@@ -107,9 +108,6 @@ func (c *Core) remember(r *row, in Record, since time.Duration) {
 	r.meet(in.Life)
 	p, kind := ended(in.State)
 	c.become(r, p, f)
-	if in.State == before {
-		return
-	}
 	by, via := c.name(in.By), SourceMemory
 	var why reason.Reason = reason.Remembered{State: in.State, For: in.Age}
 	if in.By == in.Name {
@@ -117,7 +115,12 @@ func (c *Core) remember(r *row, in Record, since time.Duration) {
 	} else if in.By == c.cfg.Self {
 		why = reason.NotReturned
 	}
-	c.report(r.fact, before, kind, via, why, by)
+	switch {
+	case in.State != before:
+		c.report(r.fact, before, kind, via, why, by)
+	case in.State == Failed && ranSince: // or the journal would give the new failure the cause of the old one
+		c.write(kind, r.fact, f.inc, by, via, why)
+	}
 }
 
 // forcedOut carries out an operator's order about a member that is gone.
