@@ -255,7 +255,7 @@ var linkRules = []sentenceRule{
 	}),
 	says("packet-loss", `^status: packet loss`, func(c claim) bool {
 		c.about, c.by = c.by, c.hosts
-		when := c.last(60)
+		when := c.last(120) // the recent probes; see reference/diagnosis.md
 		return c.forEachSubject(func(a, b *host) bool { return c.linkWas(unreliable, a, b, when) || c.was(starved, a, when) })
 	}),
 }

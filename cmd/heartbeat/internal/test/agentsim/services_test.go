@@ -89,7 +89,8 @@ func (s *state) onlyAgentsRestarted(h *host, a answer) bool {
 	remembered := slices.ContainsFunc(s.hosts, func(other *host) bool { return other.lastDown < own.agreed }) ||
 		s.savedByOthers(h)
 	disturbed := slices.ContainsFunc(s.hosts, func(other *host) bool { return other.lastBadLink > max(0, own.agreed-60) })
-	looksFrozen := a.member.State == membership.Failed && h.lastPaused > own.agreed // see reference/services.md
+	listedAsGone := a.member.State == membership.Failed || a.member.State == membership.Left
+	looksFrozen := listedAsGone && h.lastPaused > own.agreed // see reference/services.md
 	// The only seed starts a new cluster if it remembers no peer.
 	refounded := s.option(oneSeed) && s.hosts[0].wipes > 0 && s.hosts[0].lastDown > own.agreed
 	return unchanged && remembered && !disturbed && !looksFrozen && !refounded
