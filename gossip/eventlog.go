@@ -98,14 +98,14 @@ func (n *Node) changeText(c membership.Change) string {
 	if c.Cause == "mass_failure" {
 		return c.Member.Name + " failed: " + cause.MassFailure.Sentence()
 	}
+	if rest, ok := strings.CutPrefix(c.Reason, "it "+kind+" "); ok {
+		return c.Member.Name + " " + kind + " " + rest
+	}
 	if c.Kind == membership.ChangeJoined && c.Before == membership.Failed {
 		if rest, ok := strings.CutPrefix(c.Reason, "it came back "); ok {
 			return c.Member.Name + " came back " + rest
 		}
 		return c.Member.Name + " is alive again: " + c.Reason
-	}
-	if rest, ok := strings.CutPrefix(c.Reason, "it "+kind+" "); ok {
-		return c.Member.Name + " " + kind + " " + rest
 	}
 	return c.Member.Name + " " + kind + ": " + c.Reason
 }
