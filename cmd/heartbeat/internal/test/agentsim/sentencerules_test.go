@@ -142,7 +142,8 @@ var presentRules = []sentenceRule{
 		return c.troubled(c.teller, c.about[0], c.last(2)) || c.moved(c.about[0])
 	}),
 	says("now-sends", `^now: .*packet (?:from it )?arrived \S+ ago`, func(c claim) bool {
-		return ran(c, nil, c.about[0], c.orWhileQueued(c.dated(1)))
+		backlog := c.was(starved, c.about[0], c.last(60)) // a simulated CPU sends its queue even after a kill
+		return backlog || ran(c, nil, c.about[0], c.orWhileQueued(c.dated(1)))
 	}),
 }
 
