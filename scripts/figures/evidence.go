@@ -22,6 +22,7 @@ type headline struct{ title, situation, measure, unit string }
 const (
 	onlyTCP      = "Only TCP passes, and a host loses power"
 	untilCorrect = "seconds until all views are right"
+	idleCPU      = "CPU, ms" // it varies more between runs than between the programs, so neither is marked as better
 )
 
 var rivals = []rival{
@@ -40,13 +41,15 @@ var rivals = []rival{
 		},
 	},
 	{
-		name: "Serf", method: "150 real agents on two busy cores; three runs, and one of Serf", command: "sudo make overload",
+		name: "Serf", method: "150 real agents on two busy cores; two runs, and one of Serf", command: "sudo make overload",
 		after: "### Overload\n",
 		headlines: []headline{
 			{"Both sides know a split", "A split", untilCorrect, " s"},
 			{"Detect a dead zone", "A dead zone", untilCorrect, " s"},
 			{"Recover after all agents have paused for 12 s", "After all agents have paused for 12 s", untilCorrect, " s"},
-			{"Idle CPU time per agent and second", "Idle, just after the start", "CPU, ms", " ms"},
+			{"Wrong verdicts in the whole run", "All phases", "wrong verdicts", ""},
+			{"Packets per agent and second, just after the start", "Idle, just after the start", "packets", ""},
+			{"Idle CPU time per agent and second", "Idle, just after the start", idleCPU, " ms"},
 			{"Memory per agent after the run", "All phases", "private memory at the end, MB", " MB"},
 		},
 	},
@@ -91,6 +94,10 @@ func (r rival) table(page string) (string, error) {
 			return "", fmt.Errorf("%s has no row %q for %q: update the headlines", measurements, h.measure, h.situation)
 		}
 		ours, theirs := rows[i].heartbeat, rows[i].rival
+		if h.measure == idleCPU {
+			text += row(h.title, ours+h.unit, theirs+h.unit)
+			continue
+		}
 		text += row(h.title, headlineCell(ours, theirs, h.unit), headlineCell(theirs, ours, h.unit))
 	}
 	return text + fmt.Sprintf("\n%s, by `%s`.\n", version, r.command), nil
