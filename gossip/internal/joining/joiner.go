@@ -55,6 +55,7 @@ type Joiner struct {
 	expected    atomic.Pointer[lastRun]     // nil without members of a last run
 	missedSeeds atomic.Pointer[[]string]    // see noteMissedSeeds
 	firstSeeds  atomic.Pointer[[]string]    // of the first call of Rejoin
+	reseeded    atomic.Bool                 // its latest call had other seeds
 	lastJoins   atomic.Pointer[JoinHistory] // never nil
 
 	movedOn atomic.Pointer[netip.AddrPort] // of the last saved member that has gone on without this node

@@ -23,10 +23,12 @@ func (j *Joiner) Rejoin(ctx context.Context, seeds []string, members []membershi
 	j.detector.ReleaseInbound() // as in join, which a first node does not reach
 	j.firstSeeds.CompareAndSwap(nil, new(slices.Clone(seeds)))
 	firstSeeds := *j.firstSeeds.Load()
+	reseeded := !slices.Equal(seeds, firstSeeds) // they may be meant to lead to another cluster
+	j.reseeded.Store(reseeded)
 	if j.waitsFor(members, len(firstSeeds) > 0) {
 		return j.Retry(ctx, seeds, members, report)
 	}
-	if !slices.Equal(seeds, firstSeeds) { // they may be meant to lead to another cluster
+	if reseeded {
 		members = nil
 	}
 	if len(seeds) > 0 {
@@ -128,7 +130,10 @@ func (j *Joiner) retryWhileAlone(ctx context.Context, members []membership.Membe
 	s := j.searchFor(nil, members)
 	defer s.lookups.Close()
 	var err error
-	for attempt := 2; wait.For(ctx, joinWait(attempt, err)) && j.detector.Held() == 1; attempt++ {
+	for attempt := 2; wait.For(ctx, joinWait(attempt, err)); attempt++ {
+		if j.detector.Held() > 1 || j.reseeded.Load() {
+			return
+		}
 		if _, err = j.join(ctx, s.lookups.Begin(ctx), s); endsJoining(ctx, err) {
 			return
 		}

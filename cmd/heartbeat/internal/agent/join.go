@@ -66,7 +66,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known []membershi
 	a.savers.identity.Schedule() // see identity.Unconfirmed
 	a.node.SetSeeds(seeds)       // not the members of the last run: who fails is tried again anyway
 	if len(result.Joined)+len(seeds) == 0 {
-		a.log.Info().Msg("no seeds are set and all known members have left: the node is alone until another one joins it")
+		a.log.Info().Msg("no seeds are set and all known members have left: the node is alone until it meets another one")
 		return
 	}
 	if len(result.Joined) == 0 {
