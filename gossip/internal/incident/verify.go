@@ -1,5 +1,7 @@
 package incident
 
+import "slices"
+
 // Pairing returns at most that many tests that check an incident. If there is room, each of the senders and receivers
 // is in one.
 func (i Incident) Pairing(senders, receivers []string, most int) (tests []Test) {
@@ -8,6 +10,10 @@ func (i Incident) Pairing(senders, receivers []string, most int) (tests []Test) 
 	if i.Fault&outbound == 0 && len(receivers) > len(senders) {
 		testers, peers = receivers, senders
 	}
+	// A link between two members of both groups says least, so those members test last.
+	inOne := func(name string) bool { return !i.inBoth(name) }
+	testers = slices.Concat(
+		slices.DeleteFunc(slices.Clone(testers), i.inBoth), slices.DeleteFunc(slices.Clone(testers), inOne))
 	count := min(max(len(testers), len(peers)), runs*len(testers), answers*len(peers), most)
 	for k := range count {
 		t := Test{From: testers[k%len(testers)], To: peers[k%len(peers)], For: i.Fault}
@@ -17,6 +23,30 @@ func (i Incident) Pairing(senders, receivers []string, most int) (tests []Test) 
 		tests = append(tests, t)
 	}
 	return tests
+}
+
+func (i Incident) inBoth(name string) bool { return has(i.From, name) && has(i.To, name) }
+
+// ConfirmedBy reports whether the results that found the fault still show the incident. A large group may lack some,
+// because members that are short of budget could not search either. But each member of a small one needs its own.
+//
+// If n0 and n3 have lost UDP, both are in both groups. Their link stays faulty when only n3 is repaired, so it counts
+// for neither.
+func (i Incident) ConfirmedBy(faulty []Result) bool {
+	oneGroup := slices.Equal(i.From, i.To)
+	shown := make(map[string]bool)
+	for _, r := range faulty {
+		ambiguous := i.inBoth(r.From) && i.inBoth(r.To)
+		if oneGroup || !ambiguous {
+			shown[r.From], shown[r.To] = true, true
+		}
+	}
+	for _, group := range [][]string{i.From, i.To} {
+		if len(group) <= listed && slices.ContainsFunc(group, func(name string) bool { return !shown[name] }) {
+			return false
+		}
+	}
+	return len(shown) > 0
 }
 
 // RefutedBy reports whether the test of a link between the groups shows that the incident no longer holds as it is.

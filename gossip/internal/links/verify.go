@@ -213,7 +213,7 @@ func (m *Monitor) confirm(ctx context.Context, known []incident.Incident, hints 
 	}
 	v := m.verify(ctx, known, math.MaxInt, random.Some(tests, maxFanOut)...)
 	for k, one := range v.verdicts {
-		holds := one.refuting == 0 && len(one.faulty) > 0 // members that are short of budget could not search either
+		holds := one.refuting == 0 && known[k].ConfirmedBy(one.faulty)
 		if !holds || v.exceeded {
 			return nil, nil
 		}
