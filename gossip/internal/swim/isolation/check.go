@@ -299,7 +299,7 @@ func (c *Contact) ask(ctx context.Context, members []membership.Member,
 	)
 	for _, m := range members {
 		all.Go(func() {
-			if !answers(m, c.health.State().Timeout(patience)) {
+			if c.staysSilent(m, answers, patience) {
 				mu.Lock()
 				defer mu.Unlock()
 				silent = append(silent, m)
@@ -311,4 +311,17 @@ func (c *Contact) ask(ctx context.Context, members []membership.Member,
 		return nil
 	}
 	return silent
+}
+
+// staysSilent probes the member, and again if this node has recovered meanwhile. A probe that began in an overload can
+// wait a minute for pings that were lost in a partition, and would report that silence long after the healing.
+func (c *Contact) staysSilent(m membership.Member, answers func(membership.Member, time.Duration) bool, patience time.Duration) bool {
+	for timeout := c.health.State().Timeout(patience); !answers(m, timeout); {
+		current := c.health.State().Timeout(patience)
+		if 2*current >= timeout {
+			return true
+		}
+		timeout = current
+	}
+	return false
 }

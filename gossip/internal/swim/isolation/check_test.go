@@ -150,6 +150,28 @@ func TestIsolationCheckEndsWithABriefOutage(t *testing.T) {
 	})
 }
 
+// The check begins in a partition, while answers take 20 s. Both are over long before its probes time out.
+func TestCheckReportsNoSilenceFromBeforeARecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		c, local := &cluster{ctx: ctx, members: 8}, health.New(time.Second, time.Second/2)
+		c.silence(0)
+		New(c, local, time.Second, 400*time.Millisecond).Doubt()
+		time.Sleep(100 * time.Millisecond)
+		for _, m := range c.Others() {
+			local.NoteAnswer(m.Name, 20*time.Second)
+		}
+		time.Sleep(time.Second)
+		c.silence(c.members)
+		time.Sleep(2 * time.Minute)
+		cancel()
+		c.routines.Wait()
+		if len(c.told) > 0 {
+			t.Errorf("the core was told %v", c.told)
+		}
+	})
+}
+
 // The network returns just long enough for refutations to arrive, but not for a ping.
 func TestSilenceAfterARefutationIsReportedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
