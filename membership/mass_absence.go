@@ -311,7 +311,7 @@ func (c *Core) decideAbsent(absent []*row) (backlog bool) {
 // packets gets few marks, and the probe that confirms them is likely to be lost too (rule 2).
 func (c *Core) answeredLately(r *row) bool {
 	v := c.cfg.Verdicts
-	return r.answeredAt != 0 && c.now-r.answeredAt < v.Silence-2*v.ProbeInterval
+	return c.now-r.answeredAt < v.Silence-2*v.ProbeInterval
 }
 
 // mayAnswerSoon reports whether an absent member gets more time before it is unreachable. Marks from a brief outage
