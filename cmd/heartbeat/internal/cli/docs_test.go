@@ -45,20 +45,30 @@ func reference() string {
 	a := newApp(nil, new(bytes.Buffer), new(bytes.Buffer))
 	var b strings.Builder
 	described := map[string]string{}
-	section := func(level, title, text string) {
+	shortened := func(title, text string) string {
 		text = withoutRepeatedFlags(title, strings.TrimSuffix(text, connectionHelp), described)
-		text = strings.TrimPrefix(text, title+": ")
-		fmt.Fprintf(&b, "\n%s %s\n\n```text\n%s```\n", level, title, text)
+		return strings.TrimPrefix(text, title+": ")
 	}
-	section("##", "Overview", a.overview())
-	section("##", "Exit codes", exitCodesTopic)
-	for _, c := range a.root.Commands {
-		if c.Hidden {
-			continue
+	section := func(level, title, text string) { fmt.Fprintf(&b, "\n%s %s\n\n```text\n%s```\n", level, title, text) }
+	section("##", "Overview", shortened("Overview", a.overview()))
+	section("##", "Exit codes", shortened("Exit codes", exitCodesTopic))
+	for _, c := range visible(a.root.Commands) {
+		title := "heartbeat " + c.Name
+		helpOf := func(sub *cli.Command) string {
+			return shortened(title+" "+sub.Name, a.commandHelp([]*cli.Command{c, sub}))
 		}
-		section("##", "heartbeat "+c.Name, a.commandHelp([]*cli.Command{c}))
+		text := shortened(title, a.commandHelp([]*cli.Command{c}))
 		for _, sub := range visible(c.Commands) {
-			section("###", "heartbeat "+c.Name+" "+sub.Name, a.commandHelp([]*cli.Command{c, sub}))
+			if sub.Description == "" { // the list of subcommands has all but its flags
+				_, usage, _ := strings.Cut(helpOf(sub), "Usage: ")
+				text += "\n" + strings.Replace(usage, "\nFlags:\n", "", 1)
+			}
+		}
+		section("##", title, text)
+		for _, sub := range visible(c.Commands) {
+			if sub.Description != "" {
+				section("###", title+" "+sub.Name, helpOf(sub))
+			}
 		}
 	}
 	return b.String()
@@ -116,7 +126,11 @@ func TestEveryVerbIsDocumented(t *testing.T) {
 		}
 		check("heartbeat "+c.Name, c)
 		for _, sub := range visible(c.Commands) {
-			check("heartbeat "+c.Name+" "+sub.Name, sub)
+			title := "heartbeat " + c.Name + " " + sub.Name
+			if _, usage, short := strings.Cut(sections["heartbeat "+c.Name], "\n"+title); short && sections[title] == "" {
+				sections[title], _, _ = strings.Cut(usage, "\n\n")
+			}
+			check(title, sub)
 		}
 	}
 	for _, code := range []int{exitOK, exitFailed, exitUsage, exitUnreachable, exitUnauthorised, exitNoMember, exitInterrupted} {
