@@ -10,7 +10,7 @@ import (
 )
 
 // release is the only source of the version number. scripts/package/source.sh reads this line.
-const release = "0.12.0"
+const release = "0.13.0"
 
 // The Makefile sets these through the linker. version replaces release, as for a vendor's own build.
 var version, commit string

@@ -154,14 +154,14 @@ func copyTracked(t *testing.T, from, to string) {
 }
 
 // gitServer offers the folder as git.example.test/team/heartbeat.git with the tag
-// v0.12.0, and returns the environment in which that address leads to it.
+// v0.13.0, and returns the environment in which that address leads to it.
 func gitServer(t *testing.T, folder string) []string {
 	t.Helper()
 	served := t.TempDir()
 	run(t, folder, "git", "init", "-q")
 	run(t, folder, "git", "add", "-A")
 	run(t, folder, "git", "-c", "user.name=test", "-c", "user.email=test@example.test", "commit", "-q", "-m", "A release")
-	run(t, folder, "git", "tag", "v0.12.0")
+	run(t, folder, "git", "tag", "v0.13.0")
 	run(t, folder, "git", "clone", "-q", "--bare", ".", filepath.Join(served, "team", "heartbeat.git"))
 	known := strings.TrimSpace(run(t, folder, "go", "env", "GOMODCACHE"))
 	return []string{

@@ -50,7 +50,7 @@ func TestMemberlistGuide(t *testing.T) {
 	// From a Git server, the overlay has to work in the module cache.
 	t.Run("replay", func(t *testing.T) {
 		env := append(gitServer(t, checkout), "GOPRIVATE=git.example.test")
-		shell(t, dir, "go mod edit -replace heartbeat=git.example.test/team/heartbeat.git@v0.12.0\ngo mod tidy", env...)
+		shell(t, dir, "go mod edit -replace heartbeat=git.example.test/team/heartbeat.git@v0.13.0\ngo mod tidy", env...)
 		healed := regexp.MustCompile(`TestHeartbeat: .*`)
 		results := healed.FindAllString(shell(t, dir, strings.Repeat(blocks["sh"][1], 3), env...), -1)
 		if len(results) != 3 || len(slices.Compact(slices.Clone(results))) != 1 {
