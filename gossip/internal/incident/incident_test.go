@@ -87,7 +87,7 @@ func TestSentences(t *testing.T) {
 			b + " members) and " + c + ") cannot reach each other; " + a + ") reaches both"},
 		{func(x, y int) Fault { return when(x%3 != 0 && y%3 == 0, NoUDP) }, "UDP to " + a + " members) is blocked; TCP works"},
 		{func(_, y int) Fault { return when(y%3 == 0, NoUDP) }, "UDP to " + a + " members) is blocked; TCP works"},
-		{func(_, _ int) Fault { return NoUDP }, "UDP between all members is blocked; TCP works"},
+		{func(_, _ int) Fault { return NoUDP }, "UDP on all tested links is blocked; TCP works"},
 		{func(_, y int) Fault { return when(y == 7, NoTCP) }, "TCP to n7 is blocked; UDP works"},
 		{func(x, y int) Fault { return when(uplink(x, y), Loss) },
 			a + " members) loses about 30% of its packets to and from the others"},

@@ -35,8 +35,11 @@ func (n *Namer) withLabels(i Incident) Incident {
 
 // path words the links of an incident, as in "to zone=a (8 members)" or "between n1 and n2".
 func (n *Namer) path(i Incident) string {
+	everywhere := i.FromLabel == Others && i.ToLabel == Others
 	switch {
-	case i.FromLabel == Others && i.ToLabel == Others:
+	case everywhere && i.Measured < i.links(): // a sample can miss the one link between the last two healthy hosts
+		return "on all tested links"
+	case everywhere:
 		return "between all members"
 	case i.FromLabel == Others && i.Directed:
 		return "to " + n.Describe(i.To)

@@ -6,14 +6,11 @@ import "slices"
 // is in one.
 func (i Incident) Pairing(senders, receivers []string, most int) (tests []Test) {
 	runs, answers := limits(i.Fault)
+	senders, receivers = withoutSubgroup(senders, receivers), withoutSubgroup(receivers, senders)
 	testers, peers := senders, receivers
 	if i.Fault&outbound == 0 && len(receivers) > len(senders) {
 		testers, peers = receivers, senders
 	}
-	// A link between two members of both groups says least, so those members test last.
-	inOne := func(name string) bool { return !i.inBoth(name) }
-	testers = slices.Concat(
-		slices.DeleteFunc(slices.Clone(testers), i.inBoth), slices.DeleteFunc(slices.Clone(testers), inOne))
 	count := min(max(len(testers), len(peers)), runs*len(testers), answers*len(peers), most)
 	for k := range count {
 		t := Test{From: testers[k%len(testers)], To: peers[k%len(peers)], For: i.Fault}
@@ -25,21 +22,26 @@ func (i Incident) Pairing(senders, receivers []string, most int) (tests []Test) 
 	return tests
 }
 
-func (i Incident) inBoth(name string) bool { return has(i.From, name) && has(i.To, name) }
+// withoutSubgroup returns the group without the other one, if that is a part of it. When n0 and n3 have lost UDP, their
+// group is part of the one that cannot reach them. Their own link stays faulty when only n3 is repaired.
+func withoutSubgroup(group, other []string) []string {
+	inOther := make(map[string]bool, len(other))
+	for _, name := range other {
+		inOther[name] = true
+	}
+	rest := slices.DeleteFunc(slices.Clone(group), func(name string) bool { return inOther[name] })
+	if len(rest) == 0 || len(rest)+len(other) != len(group) {
+		return group
+	}
+	return rest
+}
 
 // ConfirmedBy reports whether the results that found the fault still show the incident. A large group may lack some,
 // because members that are short of budget could not search either. But each member of a small one needs its own.
-//
-// If n0 and n3 have lost UDP, both are in both groups. Their link stays faulty when only n3 is repaired, so it counts
-// for neither.
 func (i Incident) ConfirmedBy(faulty []Result) bool {
-	oneGroup := slices.Equal(i.From, i.To)
 	shown := make(map[string]bool)
 	for _, r := range faulty {
-		ambiguous := i.inBoth(r.From) && i.inBoth(r.To)
-		if oneGroup || !ambiguous {
-			shown[r.From], shown[r.To] = true, true
-		}
+		shown[r.From], shown[r.To] = true, true
 	}
 	for _, group := range [][]string{i.From, i.To} {
 		if len(group) <= listed && slices.ContainsFunc(group, func(name string) bool { return !shown[name] }) {

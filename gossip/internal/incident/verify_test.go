@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -10,12 +11,11 @@ func TestIncidentIsConfirmedOnlyByEvidenceAboutEachNamedMember(t *testing.T) {
 		from, to, faulty string
 		want             bool
 	}{
-		"two hosts, each tested":             {"a b", "a b c d e f", "ca db ab", true},
-		"two hosts, one only from the other": {"a b", "a b c d e f", "ca ea ab ba", false},
-		"one host, a peer without a result":  {"a", "b c d", "ba ca", false},
-		"one host, a large group":            {"a", "b c d e f g", "ba ca", true},
-		"all links of one group":             {"a b c", "a b c", "ab bc", true},
-		"large groups without any result":    {"a b c d e f", "g h i j k l", "", false},
+		"two hosts, each tested":            {"a b", "a b c d e f", "ca db", true},
+		"two hosts, one without a result":   {"a b", "a b c d e f", "ca ea", false},
+		"one host, a peer without a result": {"a", "b c d", "ba ca", false},
+		"one host, a large group":           {"a", "b c d e f g", "ba ca", true},
+		"large groups without any result":   {"a b c d e f", "g h i j k l", "", false},
 	} {
 		var faulty []Result
 		for ends := range strings.FieldsSeq(c.faulty) {
@@ -28,13 +28,22 @@ func TestIncidentIsConfirmedOnlyByEvidenceAboutEachNamedMember(t *testing.T) {
 	}
 }
 
-func TestPairingTestsEachSickHostFromAHealthyOne(t *testing.T) {
-	i := Incident{Fault: NoUDP, From: []string{"a", "b"}, To: []string{"a", "b", "c", "d", "e"}}
-	var faulty []Result
-	for _, test := range i.Pairing(i.From, []string{"c", "a", "d", "b", "e"}, 5) {
-		faulty = append(faulty, Result{Test: test, Found: NoUDP})
-	}
-	if !i.ConfirmedBy(faulty) {
-		t.Errorf("these tests cannot confirm the incident: %v", faulty)
+func TestPairingTestsEachSickHostWithAHealthyOne(t *testing.T) {
+	all := strings.Fields("a b c d e f g h")
+	for _, fault := range []Fault{NoUDP, NoTCP} {
+		for size := 2; size < len(all)-1; size++ {
+			sick := all[:size]
+			for _, groups := range [][2][]string{{sick, all}, {all, sick}} {
+				tests := Incident{Fault: fault}.Pairing(groups[0], groups[1], len(all))
+				for _, host := range sick {
+					withHealthy := func(t Test) bool {
+						return (t.From == host && !has(sick, t.To)) || (t.To == host && !has(sick, t.From))
+					}
+					if !slices.ContainsFunc(tests, withHealthy) {
+						t.Errorf("from %v to %v, no test would see the repair of %s: %v", groups[0], groups[1], host, tests)
+					}
+				}
+			}
+		}
 	}
 }

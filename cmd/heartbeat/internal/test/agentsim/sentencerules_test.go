@@ -5,6 +5,7 @@ package agentsim
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"heartbeat/gossip/httpapi"
@@ -270,12 +271,26 @@ var endedFaults = map[string]condition{
 // looks like any of them.
 func onEachLink(faults condition, within float64) func(claim) bool {
 	return func(c claim) bool {
-		when := c.last(within)
-		return c.forEachPair(func(a, b *host) bool {
+		when, faulty := c.last(within), 0
+		isFaulty := func(a, b *host) bool {
 			return c.linkWas(faults, a, b, when) || c.was(starved, a, when) || c.was(starved, b, when)
+		}
+		sample := onTestedLinks.FindStringSubmatch(c.text)
+		if sample == nil {
+			return c.forEachPair(isFaulty)
+		}
+		c.forEachPair(func(a, b *host) bool {
+			if isFaulty(a, b) {
+				faulty++
+			}
+			return true
 		})
+		return faulty >= must(strconv.Atoi(sample[1]))
 	}
 }
+
+// onTestedLinks claims no more than the links that it counts.
+var onTestedLinks = regexp.MustCompile(`on all tested links .*?\((\d+) of \d+ links measured\)`)
 
 // Good news hides nothing that matters.
 var omissionRules = []sentenceRule{
