@@ -41,7 +41,7 @@ var rivals = []rival{
 		},
 	},
 	{
-		name: "Serf", method: "150 real agents on two busy cores; two runs, and one of Serf", command: "sudo make overload",
+		name: "Serf", method: "150 real agents on two saturated cores; two clusters, and one of Serf", command: "sudo make overload",
 		after: "### Overload\n",
 		headlines: []headline{
 			{"Both sides know a split", "A split", untilCorrect, " s"},
