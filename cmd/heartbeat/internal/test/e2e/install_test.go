@@ -120,7 +120,11 @@ func checkManPage(t *testing.T, file string) {
 		want = append(want, ".SS heartbeat "+command.Name+"\n")
 		flags := command.VisibleFlags()
 		for _, sub := range command.VisibleCommands() {
-			want = append(want, ".SS heartbeat "+command.Name+" "+sub.Name+"\n")
+			line := ".SS heartbeat " + command.Name + " " + sub.Name + "\n"
+			if sub.Description == "" { // its usage is below its command
+				line = "\n\\&heartbeat " + command.Name + " " + sub.Name
+			}
+			want = append(want, line)
 			flags = append(flags, sub.VisibleFlags()...)
 		}
 		for _, flag := range flags {
