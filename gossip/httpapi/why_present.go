@@ -51,7 +51,7 @@ func wordPresence(why *Why, m membership.Member, found links.Examination) (findi
 			fmt.Sprintf("check whether the agent there is paused or short of CPU, or another program has port %d", port)
 	case links.Stopped:
 		finding = fmt.Sprintf("the host of %s is up and refuses packets, so its agent is not running", name)
-		advice = "start it there (systemctl start heartbeat); if it runs, check the firewall"
+		advice = "start it there (with systemd: systemctl start heartbeat); if it runs, check the firewall"
 	default:
 		finding = fmt.Sprintf("the host of %s is silent", name)
 		if !found.LastHeard.IsZero() {
