@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -8,44 +9,65 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
 
+// resumeWith has the node resume from a run that ended at that time, and had listed those members.
+func resumeWith(t *testing.T, n *Node, members []membership.Member, ended time.Time) {
+	t.Helper()
+	var saved []map[string]any
+	for _, m := range members {
+		one := map[string]any{"name": m.Name, "addr": m.Addr, "state": m.State.String()}
+		if m.State != membership.Alive {
+			one["since"] = m.Since.Unix()
+		}
+		saved = append(saved, one)
+	}
+	body, err := json.Marshal(map[string]any{"node": n.cfg.Name, "cluster": n.cfg.Cluster, "saved": ended, "members": saved})
+	if err != nil {
+		t.Fatal(err)
+	}
+	MustResume(t, n, wire.SealFile("members", "1", body))
+}
+
 func TestRestartRestoresOnlyWhatTheClusterLost(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		nodes := cluster(t, 3, nil)
-		a, peer, pruned := nodes[0], nodes[1].Self(), nodes[2].Self()
-		_ = nodes[2].Close()
-		eventually(t, func() error { return a.ForceLeave(t.Context(), pruned.Name, true) })
-		now := time.Now()
-		member := func(name string, state membership.State, age time.Duration) membership.Member {
-			addr := netip.MustParseAddrPort("127.0.0.1:1")
-			return membership.Member{Name: name, Addr: addr, State: state, Since: now.Add(-age)}
-		}
-		all := []membership.Member{
-			peer, pruned, member("ran", membership.Alive, 1000*time.Hour), member("left", membership.Left, time.Hour),
-			member("failed", membership.Failed, 48*time.Hour), member("expired", membership.Failed, 71*time.Hour),
-		}
-		want := []string{"ran failed 0s", "left left 1h0m0s", "failed failed 48h0m0s"}
-		for name, tt := range map[string]struct {
-			members []membership.Member
-			asOf    time.Time
-			want    []string
-		}{
-			"a short outage":                      {all, now, want},
-			"others may have forgotten a leave":   {all, now.Add(-23 * time.Hour), nil},
-			"the node has joined another cluster": {all[2:], now, nil},
-		} {
-			a.joins.Remember(tt.members, tt.asOf)
+	for name, tt := range map[string]struct {
+		outage    time.Duration
+		knewPeers bool
+		want      []string
+	}{
+		"a short outage":                      {0, true, []string{"ran failed 0s", "left left 1h0m0s", "failed failed 48h0m0s"}},
+		"others may have forgotten a leave":   {23 * time.Hour, true, nil},
+		"the node has joined another cluster": {0, false, nil},
+	} {
+		runVirtual(t, name, func(t *testing.T) {
+			nodes := cluster(t, 3, nil)
+			a, peer, pruned := nodes[0], nodes[1].Self(), nodes[2].Self()
+			_ = nodes[2].Close()
+			eventually(t, func() error { return a.ForceLeave(t.Context(), pruned.Name, true) })
+			now := time.Now()
+			member := func(name string, state membership.State, age time.Duration) membership.Member {
+				addr := netip.MustParseAddrPort("127.0.0.1:1")
+				return membership.Member{Name: name, Addr: addr, State: state, Since: now.Add(-age)}
+			}
+			all := []membership.Member{
+				peer, pruned, member("ran", membership.Alive, 1000*time.Hour), member("left", membership.Left, time.Hour),
+				member("failed", membership.Failed, 48*time.Hour), member("expired", membership.Failed, 71*time.Hour),
+			}
+			if !tt.knewPeers {
+				all = all[2:]
+			}
+			resumeWith(t, a, all, now.Add(-tt.outage))
 			var got []string
 			for _, r := range a.joins.Absent() {
 				got = append(got, fmt.Sprint(r.Name, " ", r.State, " ", r.Age.Truncate(time.Hour)))
 			}
 			if !slices.Equal(got, tt.want) {
-				t.Errorf("%s: restores %q, want %q", name, got, tt.want)
+				t.Errorf("restores %q, want %q", got, tt.want)
 			}
-		}
-	})
+		})
+	}
 }
 
 // Two nodes stopped at different times. The later state of each absent member wins, whichever node restores first.
@@ -60,11 +82,11 @@ func testRestoredRecords(t *testing.T, gap time.Duration) {
 		for first := range 2 {
 			nodes, now := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour }), time.Now()
 			addr, before := netip.MustParseAddrPort("127.0.0.1:1"), now.Add(-gap)
-			nodes[0].joins.Remember([]membership.Member{
+			resumeWith(t, nodes[0], []membership.Member{
 				nodes[1].Self(), {Name: "retired", Addr: addr, State: membership.Alive},
 				{Name: "crashed", Addr: addr, State: membership.Left, Since: before},
 			}, before)
-			nodes[1].joins.Remember([]membership.Member{
+			resumeWith(t, nodes[1], []membership.Member{
 				nodes[0].Self(), {Name: "retired", Addr: addr, State: membership.Left, Since: now},
 				{Name: "crashed", Addr: addr, State: membership.Alive},
 			}, now)
@@ -87,7 +109,7 @@ func TestForceLeaveOfAMissingMemberReachesTheCluster(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		nodes := cluster(t, 2, func(c *Config) { c.SyncInterval = time.Hour })
 		missing := membership.Member{Name: "missing", Addr: netip.MustParseAddrPort("127.0.0.1:1"), State: membership.Alive}
-		nodes[0].joins.Remember([]membership.Member{nodes[1].Self(), missing}, time.Now())
+		resumeWith(t, nodes[0], []membership.Member{nodes[1].Self(), missing}, time.Now())
 		if err := nodes[0].ForceLeave(t.Context(), missing.Name, false); err != nil {
 			t.Fatal(err)
 		}

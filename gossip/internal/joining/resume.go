@@ -53,7 +53,7 @@ func (j *Joiner) Resume(data []byte, opts ResumeOptions) ([]membership.Member, e
 		j.SetSeedWait(WaitLimited)
 	}
 	if c.Node == j.cfg.Name {
-		j.ExpectJoinHistory(c.Joins)
+		j.restoreJoinHistory(c.Joins)
 	}
 	return carry.rejoinThrough(), nil
 }
@@ -92,11 +92,10 @@ func (j *Joiner) expectLastRun(c checkpoint) {
 	last.unadmitted = slices.Sorted(slices.Values(c.Unadmitted))
 	last.stable.Store(&c.Stable)
 	j.expected.Store(last)
-	j.ExpectDepartures(processes)
+	j.restoreDepartures(last, processes)
 	j.inherit(last)
 	if c.Returning != nil {
-		j.ExpectLeaves(c.Returning.Leaves)
-		j.ExpectReadmission(c.Returning.Unaware)
+		j.expectReadmission(last, *c.Returning)
 	}
 	j.awaitLastRun(last)
 }

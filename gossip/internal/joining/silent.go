@@ -142,8 +142,9 @@ func (j *Joiner) JoinHistory() (h JoinHistory) {
 	return h
 }
 
-// ExpectJoinHistory is gossip.Node.ExpectJoinHistory.
-func (j *Joiner) ExpectJoinHistory(h JoinHistory) {
+// restoreJoinHistory precedes the join. Without it, a restart makes new nodes that have met only each other rotate their
+// key alone, and makes a refused clone keep a member's name.
+func (j *Joiner) restoreJoinHistory(h JoinHistory) {
 	j.lastJoins.Store(&h)
 	if h.NameOwner.IsValid() {
 		j.RestoreOwner(h.NameOwner, h.OwnerSeen)
