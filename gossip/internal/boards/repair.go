@@ -9,8 +9,8 @@ import (
 	"heartbeat/membership"
 )
 
-// Gossip misses a node now and then, and after a partition each side lacks what the other one has posted. So nodes tell each other a sum of all boards that they have,
-// beside pings and their answers, and exchange those that differ. Old versions of this program, which know nothing of that, ignore it.
+// Gossip misses a node now and then, and after a partition each side lacks what the other one has posted. So nodes send
+// a sum of all their boards with pings and acks, and exchange the boards that differ.
 
 // toldSum is the sum that this node tells, and how often. The engine's goroutines read it.
 type toldSum struct {

@@ -175,7 +175,7 @@ func (r *round) add(p pair, f Fault) bool {
 	return true
 }
 
-// ask reports whether this round tests the link. It spares an end that is short of budget, or of an old release.
+// ask reports whether this round tests the link. It spares an end that is short of budget.
 func (r *round) ask(p pair, f Fault) bool {
 	ways := []pair{p}
 	if f&outbound != f {
