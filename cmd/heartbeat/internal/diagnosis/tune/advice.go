@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"heartbeat/gossip/usertext/words"
 )
 
 const (
@@ -101,7 +99,7 @@ func Advise(in Input) Report {
 		if groups := byMember(failures, other.cause); len(groups) > 0 {
 			var names []string
 			for _, g := range groups {
-				names = append(names, fmt.Sprintf("%s (%s)", g[0].member, words.Times(len(g))))
+				names = append(names, fmt.Sprintf("%s (%s)", g[0].member, times(len(g))))
 			}
 			note("Not counted: %s: the member %s", some(names), other.text)
 		}
@@ -161,7 +159,7 @@ func (in Input) apply(rule rule, failures []*failure) (a Advice, ok bool) {
 			length, each = "up to "+length, map[bool]string{true: " both times", false: " each time"}[len(g) == 2]
 		}
 		a.Evidence = append(a.Evidence, fmt.Sprintf("%s was %s for %s %s in %s and was declared failed%s.",
-			g[0].member, rule.state, length, words.Times(len(g)), span(in.Now.Sub(in.From)), each))
+			g[0].member, rule.state, length, times(len(g)), span(in.Now.Sub(in.From)), each))
 	}
 	if len(groups) > shown {
 		a.Evidence = append(a.Evidence, fmt.Sprintf("The same happened to %d more members, whose absences were no longer.", len(groups)-shown))
@@ -263,6 +261,13 @@ func some(names []string) string {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 	}
 	return strings.Join(names, ", ")
+}
+
+func times(n int) string {
+	if n <= 2 {
+		return []string{1: "once", 2: "twice"}[n]
+	}
+	return fmt.Sprintf("%d times", n)
 }
 
 func seconds(d time.Duration) string {
