@@ -124,3 +124,20 @@ forming the cluster for 10s, warming up: 0 of 1 run
 		}
 	})
 }
+
+func TestProgressEstimatesNoTimeForUnequalRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		p := NewProgress(&out, 2, 0, nil)
+		p.Finished(&oracle.RunResult{Seed: 1})
+		p.Started(1, time.Minute)
+		time.Sleep(quiet)
+		p.Passed(1, 5*time.Second)
+		if err := p.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := out.String(), "5s into a run: 1 of 2 runs, 0 false positives\n"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}

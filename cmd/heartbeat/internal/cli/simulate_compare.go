@@ -51,8 +51,11 @@ func (a *app) simulateCompare(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	seeds := e.Scenario.Seeds
-	s, err := a.newSimulation(ctx, c, seeds, max(len(arms), len(engines))*seeds.Len(), e.Scenario.End())
+	seeds, end := e.Scenario.Seeds, e.Scenario.End()
+	if engines != nil { // runs in virtual time say nothing about the time that the others need
+		end = 0
+	}
+	s, err := a.newSimulation(ctx, c, seeds, max(len(arms), len(engines))*seeds.Len(), end)
 	if err != nil {
 		return err
 	}
