@@ -54,15 +54,18 @@ func TestSlowLinkIsConfirmedAfterACanceledTest(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h, m := newLateHost(t)
 				h.probeLate(m, 0)
+				m.slowTestsPaid = time.Now().Add(24 * time.Hour) // as if other peers kept using the budget
 				h.congested = c.congested
 				h.probeLate(m, c.pause)
 				if state := m.Confirmed()["peer"]; state != 0 {
 					t.Errorf("one test has confirmed the link as %v", state)
 				}
 				h.congested = false
-				h.probeLate(m, 0)
+				for range 4 {
+					h.probeLate(m, 0)
+				}
 				if state := m.Confirmed()["peer"]; state != link.Slow {
-					t.Errorf("after another late probe, the link is %v", state)
+					t.Errorf("after 40 s of late probes, the link is %v", state)
 				}
 			})
 		})
@@ -84,4 +87,36 @@ func TestPausingPeerIsNotSlowAndIsTestedRarely(t *testing.T) {
 			t.Errorf("%d tests in %v, want 1 to %d", tests, time.Since(began), most)
 		}
 	})
+}
+
+func TestSlowPeerThatKeepsPausingIsTestedRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, m := newLateHost(t)
+		h.probeLate(m, 0)
+		began, paid := time.Now(), m.slowTestsPaid
+		for range 100 {
+			h.probeLate(m, 2*time.Second)
+		}
+		tests, most := int(h.pings.Load())/slowPings, 2+int(time.Since(began).Seconds())/confirmAgainAfter
+		if tests > most || !m.slowTestsPaid.Equal(paid) {
+			t.Errorf("%d tests, want at most %d; they changed the budget by %v", tests, most, paid.Sub(m.slowTestsPaid))
+		}
+	})
+}
+
+func TestPausesInRoundTrips(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		trips []time.Duration
+		took  time.Duration
+		want  bool
+	}{
+		"a slow link":             {[]time.Duration{300 * ms, 310 * ms, 290 * ms, 300 * ms}, 620 * ms, false},
+		"the peer was paused":     {[]time.Duration{900 * ms, 800 * ms, 701 * ms, 602 * ms}, 902 * ms, true},
+		"this node keeps pausing": {[]time.Duration{900 * ms, 902 * ms, 902 * ms, 902 * ms}, 1802 * ms, true},
+	} {
+		if got := showsPause(c.trips, c.took); got != c.want {
+			t.Errorf("%s: a pause is shown: %v", name, got)
+		}
+	}
 }
