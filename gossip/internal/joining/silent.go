@@ -142,8 +142,8 @@ func (j *Joiner) JoinHistory() (h JoinHistory) {
 	return h
 }
 
-// restoreJoinHistory precedes the join. Without it, a restart makes new nodes that have met only each other rotate their
-// key alone, and makes a refused clone keep a member's name.
+// restoreJoinHistory precedes the join. Without it, a restart makes new nodes that have met only each other rotate
+// their key alone, and makes a refused clone keep a member's name.
 func (j *Joiner) restoreJoinHistory(h JoinHistory) {
 	j.lastJoins.Store(&h)
 	if h.NameOwner.IsValid() {
