@@ -18,6 +18,7 @@ type lateHost struct {
 	udpOnlyHost
 	resumes   time.Time
 	congested bool
+	stall     time.Duration // of this node, before each ping leaves
 	pings     atomic.Int32
 }
 
@@ -25,6 +26,7 @@ func (h *lateHost) PaceDiagnosis(context.Context, int) bool { return !h.congeste
 
 func (h *lateHost) Ping(context.Context, membership.Member, time.Duration) (time.Duration, bool) {
 	h.pings.Add(1)
+	time.Sleep(h.stall)
 	trip := max(time.Until(h.resumes), lateTrip)
 	time.Sleep(trip)
 	return trip, true
@@ -83,23 +85,66 @@ func TestPausingPeerIsNotSlowAndIsTestedRarely(t *testing.T) {
 			t.Errorf("the link is %v", state)
 		}
 		budget := slowTestBurst*slowTestEvery + int(time.Since(began).Seconds())
-		if tests, most := int(h.pings.Load())/slowPings, budget/fastTestEvery; tests == 0 || tests > most {
-			t.Errorf("%d tests in %v, want 1 to %d", tests, time.Since(began), most)
+		if tests, most := int(h.pings.Load())/slowPings, budget/fastTestEvery; tests < most/2 || tests > most {
+			t.Errorf("%d tests in %v, want %d to %d", tests, time.Since(began), most/2, most)
 		}
 	})
 }
 
-func TestSlowPeerThatKeepsPausingIsTestedRarely(t *testing.T) {
+func TestConfirmationsWithoutAResultBackOffAndLeaveTheBudgetAlone(t *testing.T) {
+	for _, congested := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			h, m := newLateHost(t)
+			h.probeLate(m, 0)
+			paid := m.slowTestsPaid
+			h.congested = congested
+			for range 360 {
+				h.probeLate(m, 2*time.Second)
+			}
+			if tests := h.pings.Load() / slowPings; tests > 12 {
+				t.Errorf("congested %v: %d tests in an hour, want at most 12", congested, tests)
+			}
+			if !m.slowTestsPaid.Equal(paid) {
+				t.Errorf("congested %v: the tests have refunded %v", congested, paid.Sub(m.slowTestsPaid))
+			}
+		})
+	}
+}
+
+func TestCanceledConfirmationDelaysNoOtherTest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, m := newLateHost(t)
 		h.probeLate(m, 0)
-		began, paid := time.Now(), m.slowTestsPaid
-		for range 100 {
+		for range 10 {
 			h.probeLate(m, 2*time.Second)
+			m.noteProbe("peer", lateTrip, true)
+			m.noteProbe("peer", 0, false)
+			if wait := time.Until(m.peers["peer"].due); wait > 3*time.Second {
+				t.Fatalf("the test of a lost probe waits for %v", wait)
+			}
 		}
-		tests, most := int(h.pings.Load())/slowPings, 2+int(time.Since(began).Seconds())/confirmAgainAfter
-		if tests > most || !m.slowTestsPaid.Equal(paid) {
-			t.Errorf("%d tests, want at most %d; they changed the budget by %v", tests, most, paid.Sub(m.slowTestsPaid))
+	})
+}
+
+func TestConfirmedSlowLinkIsNotTestedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, m := newLateHost(t)
+		for range 20 {
+			h.probeLate(m, 0)
+		}
+		if tests := h.pings.Load() / slowPings; tests != 2 {
+			t.Errorf("%d tests, want 2", tests)
+		}
+	})
+}
+
+func TestStalledNodeFindsNoSlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, m := newLateHost(t)
+		h.stall = lateTrip
+		h.probeLate(m, 0)
+		if state := m.stateOf("peer"); h.pings.Load() != slowPings || state == link.Slow {
+			t.Errorf("after %d pings, the link is %v", h.pings.Load(), state)
 		}
 	})
 }
