@@ -2,6 +2,7 @@ package peers
 
 import (
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -10,65 +11,88 @@ import (
 
 // A state exchange carries this node's records of failed and left members as memberlist's user state. Another
 // memberlist program would parse that as its own: Alertmanager logs an error each time. memberlist does not name the
-// peer when it calls LocalState, but it sets the stream's deadline just before and writes just after. So while any
-// stream to a foreign peer is between those two calls, LocalState returns nothing. The window is short, and an agent
-// that misses the records gets them in the next exchange.
+// peer when it calls LocalState, but it sets the stream's deadline just before and writes just after. So a stream takes
+// a turn between those two calls, and LocalState returns nothing during the turn of a foreign peer. Streams to agents
+// share their turns, but wait for a foreign one, or a newcomer could join without the records and the stable view.
+// A turn includes no network I/O, so no peer can prolong it.
 
 // Hush tracks when a node must withhold its user state. Its zero value is ready.
-type Hush struct{ streams atomic.Int32 }
+type Hush struct {
+	turn    sync.RWMutex
+	foreign atomic.Bool // a stream to a foreign peer has the turn
+}
 
 // Now reports whether the user state must be withheld now.
-func (h *Hush) Now() bool { return h.streams.Load() > 0 }
+func (h *Hush) Now() bool { return h.foreign.Load() }
 
-// Dialled wraps an outbound stream to a peer that must not get the user state.
-func (h *Hush) Dialled(conn net.Conn) net.Conn {
-	return &discreet{Conn: conn, hush: h, isAgent: func() bool { return false }, heard: func([]byte) {}}
+// Dialled wraps an outbound state exchange. Only an agent gets the user state.
+func (h *Hush) Dialled(conn net.Conn, toAgent bool) net.Conn {
+	return &discreet{Conn: conn, hush: h, isAgent: func() bool { return toAgent }, heard: func([]byte) {}}
 }
 
 // Accepted wraps an inbound stream, whose first bytes show whether the peer is a heartbeat node.
 func (h *Hush) Accepted(conn net.Conn) net.Conn {
 	var opening wire.Opening
-	return &discreet{Conn: conn, hush: h, isAgent: opening.FromAgent, heard: func(p []byte) { _, _ = opening.Write(p) }}
+	heard := func(p []byte) { _, _ = opening.Write(p) }
+	return &discreet{Conn: conn, hush: h, isAgent: opening.FromAgent, heard: heard, awaitsRequest: true}
 }
 
-// discreet is a stream that withholds the user state between SetDeadline and its next use, unless the peer is a
-// heartbeat node. It is not safe for concurrent use, which memberlist does not need.
+// discreet is a stream that has a turn between SetDeadline and its next use. It is not safe for concurrent use, which
+// memberlist does not need.
 type discreet struct {
 	net.Conn
-	hush    *Hush
-	isAgent func() bool
-	heard   func([]byte)
-	silent  bool
+	hush          *Hush
+	isAgent       func() bool
+	heard         func([]byte)
+	awaitsRequest bool   // the deadline of an inbound stream is first set for reading, and LocalState does not follow
+	release       func() // nil unless the stream has a turn
 }
 
-func (d *discreet) keepSilent(silent bool) {
-	switch {
-	case silent && !d.silent:
-		d.hush.streams.Add(1)
-	case d.silent && !silent:
-		d.hush.streams.Add(-1)
+func (d *discreet) beginTurn() {
+	h := d.hush
+	if d.isAgent() {
+		h.turn.RLock()
+		d.release = h.turn.RUnlock
+		return
 	}
-	d.silent = silent
+	h.turn.Lock()
+	h.foreign.Store(true)
+	d.release = func() {
+		h.foreign.Store(false)
+		h.turn.Unlock()
+	}
+}
+
+func (d *discreet) endTurn() {
+	if d.release != nil {
+		d.release()
+		d.release = nil
+	}
 }
 
 func (d *discreet) SetDeadline(t time.Time) error {
-	d.keepSilent(!d.isAgent())
-	return d.Conn.SetDeadline(t)
+	d.endTurn()
+	err := d.Conn.SetDeadline(t)
+	if !d.awaitsRequest {
+		d.beginTurn()
+	}
+	return err
 }
 
 func (d *discreet) Read(p []byte) (int, error) {
-	d.keepSilent(false)
+	d.endTurn()
+	d.awaitsRequest = false
 	n, err := d.Conn.Read(p)
 	d.heard(p[:n])
 	return n, err
 }
 
 func (d *discreet) Write(p []byte) (int, error) {
-	d.keepSilent(false)
+	d.endTurn()
 	return d.Conn.Write(p)
 }
 
 func (d *discreet) Close() error {
-	d.keepSilent(false)
+	d.endTurn()
 	return d.Conn.Close()
 }
