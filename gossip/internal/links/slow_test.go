@@ -101,11 +101,16 @@ func TestConfirmationsWithoutAResultBackOffAndLeaveTheBudgetAlone(t *testing.T) 
 			for range 360 {
 				h.probeLate(m, 2*time.Second)
 			}
-			if tests := h.pings.Load() / slowPings; tests > 12 {
-				t.Errorf("congested %v: %d tests in an hour, want at most 12", congested, tests)
+			if tests := h.pings.Load() / slowPings; !congested && (tests < 6 || tests > 12) {
+				t.Errorf("%d tests in an hour, want 6 to 12", tests)
 			}
 			if !m.slowTestsPaid.Equal(paid) {
 				t.Errorf("congested %v: the tests have refunded %v", congested, paid.Sub(m.slowTestsPaid))
+			}
+			h.congested = false
+			h.probeLate(m, 0)
+			if state := m.Confirmed()["peer"]; congested && state != link.Slow {
+				t.Errorf("after the congestion, the link is %v", state)
 			}
 		})
 	}
