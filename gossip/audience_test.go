@@ -325,3 +325,23 @@ func TestStrangerAtTheAddressOfAFailedAccuserGetsNoGossip(t *testing.T) {
 		}
 	})
 }
+
+func TestOtherProgramGetsNoStateWithAnotherStreamTimeout(t *testing.T) {
+	other := startOther(t, "plain", 0, unedited)
+	c := quick("n1")
+	c.Engine = func(mc *memberlist.Config) { mc.TCPTimeout += time.Second }
+	if _, err := start(t, c).Join(t.Context(), []string{other.LocalNode().Address()}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, func() error {
+		if names := other.names(); len(names) != 2 {
+			return fmt.Errorf("it lists %v", names)
+		}
+		return nil
+	})
+	other.mu.Lock()
+	defer other.mu.Unlock()
+	if len(other.heard) > 0 {
+		t.Errorf("it has heard %s", other.heard[0])
+	}
+}

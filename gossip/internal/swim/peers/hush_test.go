@@ -56,3 +56,39 @@ func TestConcurrentStreamsEachGetTheirOwnUserState(t *testing.T) {
 	}
 	all.Wait()
 }
+
+// A stream that kept its turn while it waits for its peer would hold up all state exchanges.
+func TestTurnEndsBeforeAStreamIsUsed(t *testing.T) {
+	var h Hush
+	for name, use := range map[string]func(net.Conn){
+		"Read":  func(c net.Conn) { _, _ = c.Read(nil) },
+		"Write": func(c net.Conn) { _, _ = c.Write(nil) },
+		"Close": func(c net.Conn) { _ = c.Close() },
+	} {
+		conn := h.Dialled(watchedConn{used: func() {
+			if h.Now() {
+				t.Fatalf("%s has the turn", name)
+			}
+		}}, false)
+		_ = conn.SetDeadline(time.Time{})
+		use(conn)
+	}
+	_ = h.Accepted(idleConn{}).SetDeadline(time.Time{})
+	if h.Now() {
+		t.Error("an inbound stream has a turn before its request")
+	}
+}
+
+// watchedConn reports each use.
+type watchedConn struct {
+	idleConn
+	used func()
+}
+
+func (c watchedConn) Read([]byte) (int, error)  { return 0, c.Close() }
+func (c watchedConn) Write([]byte) (int, error) { return 0, c.Close() }
+
+func (c watchedConn) Close() error {
+	c.used()
+	return nil
+}
