@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -509,8 +510,9 @@ func TestSeedsWithoutAPort(t *testing.T) {
 		c.Bind, c.Port, c.HealInterval = ip, port, 0
 		return start(t, c)
 	}
-	// Hosts of this test alone, for the ports are given.
-	const shared, single, alone, empty = "127.79.46.1", "127.79.46.2", "127.79.46.3", "127.79.46.4"
+	// The ports are given, so each process needs its own hosts. On the seeded runtime, all would draw the same ones.
+	network := fmt.Sprintf("127.%d.%d.", 64+os.Getpid()/256%128, os.Getpid()%256)
+	shared, single, alone, empty := network+"1", network+"2", network+"3", network+"4"
 	first := at("first", shared, DefaultPort)
 	sharing := at("sharing", shared, own)
 	at("other", single, DefaultPort)
@@ -519,10 +521,10 @@ func TestSeedsWithoutAPort(t *testing.T) {
 		want           string // who lets the node in; empty for nobody
 		errs           []string
 	}{
-		{name: "somebody has the own port", ip: "127.79.46.11", seed: shared, want: shared + ":17946"},
-		{name: "only the default port answers", ip: "127.79.46.12", seed: single, want: single + ":7946"},
+		{name: "somebody has the own port", ip: network + "11", seed: shared, want: shared + ":17946"},
+		{name: "only the default port answers", ip: network + "12", seed: single, want: single + ":7946"},
 		{name: "itself alone", ip: alone, seed: alone},
-		{name: "nobody", ip: "127.79.46.13", seed: empty, errs: []string{empty + ":17946", empty + ":7946"}},
+		{name: "nobody", ip: network + "13", seed: empty, errs: []string{empty + ":17946", empty + ":7946"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			n := at("n", tc.ip, own)
