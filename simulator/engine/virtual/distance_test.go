@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"heartbeat/membership"
+	"heartbeat/simulator/testtier"
 )
 
 const threeRegions = "network: {latency: 1ms}\n" +
@@ -14,6 +15,7 @@ const threeRegions = "network: {latency: 1ms}\n" +
 
 // The limits are memberlist's figures, except for the single host, beside which memberlist sends 9.6.
 func TestDistanceIsCheap(t *testing.T) {
+	testtier.System(t)
 	for _, c := range []struct {
 		name, network string
 		nodes         int
@@ -41,6 +43,7 @@ func TestDistanceIsCheap(t *testing.T) {
 
 // The delay outlasts several of its rare notices. Its end must not wait for the next sample.
 func TestLastingDelayIsOneIncident(t *testing.T) {
+	testtier.System(t)
 	const lasts = 25*time.Minute + 40*time.Second
 	const delay = "network: {latency: 1ms}\ntimeline:\n" +
 		"  - {at: 0s, for: %v, link: {from: n1..n2, to: n3..n5, both: true, delay: 130ms}}\n%s"
