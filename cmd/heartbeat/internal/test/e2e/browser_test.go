@@ -40,6 +40,18 @@ func (b *browser) says(id, want string) {
 	})
 }
 
+// click clicks the topmost element at the center of the selected one. It aims and clicks in one task of the page,
+// because a live page can move between the requests of chromedp.Click: each new problem pushes the members down.
+func (b *browser) click(selector string) {
+	b.t.Helper()
+	b.Run(fmt.Sprintf(`{
+		const target = document.querySelector(%q);
+		target.scrollIntoView({block: 'center'});
+		const box = target.getBoundingClientRect();
+		document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2).click();
+	}`, selector))
+}
+
 // shoot makes a picture if somebody wants to look at it: there are many, and each takes a while.
 func (b *browser) shoot(name string) {
 	b.t.Helper()
