@@ -251,6 +251,9 @@ func (k *kubelet) dockerRun(container containerSpec, name string, ip netip.Addr,
 	}
 	argv := []string{"docker", "run", "--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges", "--no-healthcheck",
 		fmt.Sprintf("--user=%d:%d", security.User, security.Group), fmt.Sprint("--group-add=", security.FSGroup)}
+	// The containers of other tests would not be on this pod's node. At an equal CPU weight they can delay a voter by
+	// seconds, and every renewal needs both remaining voters while a pod is replaced.
+	argv = append(argv, "--cpu-shares=65536")
 	for _, capability := range container.Security.Capabilities.Add {
 		argv = append(argv, "--cap-add="+capability)
 	}
