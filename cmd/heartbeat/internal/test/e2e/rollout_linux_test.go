@@ -23,8 +23,8 @@ type workerWatch struct {
 	cmdline string
 
 	mu       sync.Mutex
-	procs    map[string]string // the /proc of each pod's application container
-	leader   string            // the pod
+	apps     map[string]processID // the first process of each pod's application container
+	leader   string               // the pod
 	process  string
 	seen     time.Time
 	starts   int
@@ -42,8 +42,11 @@ func (w *workerWatch) sample() {
 	if w.starts > 0 {
 		w.longest = max(w.longest, time.Since(w.seen))
 	}
-	for pod, proc := range w.procs {
-		paths, _ := filepath.Glob(proc + "/[0-9]*/cmdline")
+	for pod, app := range w.apps {
+		if !app.exists() { // a host process that reuses the PID would show the workers of all pods
+			continue
+		}
+		paths, _ := filepath.Glob("/proc/" + app.pid + "/root/proc/[0-9]*/cmdline")
 		for _, path := range paths {
 			if !works(path) {
 				continue
@@ -74,7 +77,7 @@ func (w *workerWatch) await(t *testing.T) (leader string, starts int) {
 
 func watchWorkers(t *testing.T, leadRun []string) *workerWatch {
 	command := leadRun[slices.Index(leadRun, "--")+1:]
-	w := &workerWatch{cmdline: strings.Join(command, "\x00") + "\x00", procs: map[string]string{}}
+	w := &workerWatch{cmdline: strings.Join(command, "\x00") + "\x00", apps: map[string]processID{}}
 	go func(ctx context.Context) {
 		for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-tick {
 			w.sample()
@@ -94,7 +97,7 @@ func TestStatefulSetRollout(t *testing.T) {
 		pid := k.must(time.Minute, "docker", "inspect", "-f", "{{.State.Pid}}", pods[i].containers[1])
 		workers.mu.Lock()
 		defer workers.mu.Unlock()
-		workers.procs[pods[i].name] = "/proc/" + strings.TrimSpace(pid) + "/root/proc"
+		workers.apps[pods[i].name] = identify(strings.TrimSpace(pid))
 	}
 	roll := func(ordinals ...int) {
 		for _, i := range ordinals {
@@ -139,7 +142,9 @@ func TestStatefulSetRollout(t *testing.T) {
 	k.check(k.exec(pods[0].containers[0], setPodVoters))
 	eventually(t, k.readiness(pods[2], http.StatusOK))
 	if now, after := workers.await(t); after != starts {
-		t.Errorf("the lost volume restarted the application: it ran in %s, and runs in %s", leader, now)
+		pod := pods[slices.IndexFunc(pods, func(p *runningPod) bool { return p.name == leader })]
+		warnings := k.must(time.Minute, "sh", "-c", `docker logs -t "$0" 2>&1 | grep warning | tail -n 3`, pod.containers[1])
+		t.Errorf("the lost volume restarted the application: it ran in %s, and runs in %s\n%s", leader, now, warnings)
 	}
 	roll(1, 0)
 	workers.await(t)

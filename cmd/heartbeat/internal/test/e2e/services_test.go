@@ -57,6 +57,9 @@ func (s *server) signal(sig syscall.Signal) {
 
 func (s *server) kill() {
 	s.t.Helper()
+	if s.cmd.ProcessState != nil { // its PID may be another process's by now
+		return
+	}
 	s.signal(syscall.SIGKILL)
 	_ = s.cmd.Wait() // it was killed
 }
