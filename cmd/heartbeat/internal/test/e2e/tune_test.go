@@ -110,7 +110,9 @@ func TestTuneDoesNotWaitForARejectingHost(t *testing.T) {
 	t.Parallel()
 	there, here := twoIslands(t)
 	env := []string{"NETWORK_PORT=7946", "VERDICT_SILENCE=10m", "CLUSTER_SEEDS=" + there.address}
-	observer, host := there.newAgent("n1", env...), here.newAgent("n2", env...)
+	observer := there.newAgent("n1", env...)
+	// The loss of its only permanent peer could leave the observer isolated, and tune would then blame the observer.
+	host := here.newAgent("n2", append(env, "NODE_EPHEMERAL=true")...)
 	observer.start()
 	host.start()
 	eventually(t, observer.sees(2, 0, 0))
