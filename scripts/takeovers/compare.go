@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"sync"
 	"text/tabwriter"
@@ -74,25 +75,30 @@ func compare(ctx context.Context, to io.Writer, dir string) (failed error) {
 	if slices.ContainsFunc(all, func(e *experiment) bool { return e.ratio > 0 }) && !all[0].setup.keepalived {
 		all = append(experiments()[:1], all...)
 	}
-	// Busy cores would be measured instead of the product, so heartbeat's shorter experiments take turns.
-	turns := make(chan struct{}, 2)
+	// Busy cores would be measured instead of the product, so only one experiment runs per core.
+	turns := make(chan struct{}, runtime.GOMAXPROCS(0))
 	for _, e := range all {
-		for range e.networks {
-			number, takesTurns := count, e.networks == 1 && !e.setup.keepalived && e.ratio == 0
-			count++
-			running.Go(func() {
-				if takesTurns {
-					turns <- struct{}{}
-					defer func() { <-turns }()
-				}
-				results, err := e.run(ctx, number, filepath.Join(dir, fmt.Sprint("network", number)))
-				mu.Lock()
-				defer mu.Unlock()
-				if e.results = append(e.results, results...); err != nil {
-					failed = errors.Join(failed, fmt.Errorf("network %d (%s; %s): %w", number, e.fault, e.setup.name, err))
-				}
-			})
+		first := count
+		count += e.networks
+		turns <- struct{}{}
+		if ctx.Err() != nil { // after Ctrl-C, only a few seconds remain to print the table
+			break
 		}
+		running.Go(func() {
+			defer func() { <-turns }()
+			var networks sync.WaitGroup
+			for number := first; number < first+e.networks; number++ {
+				networks.Go(func() {
+					results, err := e.run(ctx, number, filepath.Join(dir, fmt.Sprint("network", number)))
+					mu.Lock()
+					defer mu.Unlock()
+					if e.results = append(e.results, results...); err != nil {
+						failed = errors.Join(failed, fmt.Errorf("network %d (%s; %s): %w", number, e.fault, e.setup.name, err))
+					}
+				})
+			}
+			networks.Wait()
+		})
 	}
 	running.Wait()
 	return errors.Join(failed, printComparison(to, all))

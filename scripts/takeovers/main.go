@@ -28,7 +28,7 @@ var (
 	program  = flag.String("heartbeat", "bin/heartbeat", "the program")
 	trials   = flag.Int("trials", 20, "power losses for each setup; the other faults get half as many trials")
 	lossTime = flag.Duration("loss", 10*time.Minute, "time under packet loss for each setup, split between two networks")
-	only     = flag.String("only", "", "run only the rows whose fault and setup match this `regexp`, for a small machine")
+	only     = flag.String("only", "", "run only the rows whose fault and setup match this `regexp`")
 	with     = flag.String("with", "", "instead of comparing, look for a split brain with heartbeat or keepalived")
 	lease    = flag.Duration("lease", 10*time.Second, "with -with: the lease; most faults last 2.5 times as long")
 	rounds   = flag.Int("rounds", 1, "with -with: how often each network has each kind of fault")
