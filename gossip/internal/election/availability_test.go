@@ -144,6 +144,56 @@ func TestNoPointlessLeadershipTransfer(t *testing.T) {
 	}
 }
 
+// Overloaded voters would pass the leadership around if each slow save moved it.
+func TestSlowSaveNeedsAClearlyFasterSuccessor(t *testing.T) {
+	for _, tc := range []struct {
+		followers, leader time.Duration // the time of a save
+		lasts, moves      bool
+	}{
+		{200 * time.Millisecond, 450 * time.Millisecond, false, false},
+		{200 * time.Millisecond, 450 * time.Millisecond, true, true},
+		{50 * time.Millisecond, 560 * time.Millisecond, false, true},
+		{400 * time.Millisecond, time.Hour, true, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, roles := threeVoters(t)
+			leader := roles["leader"]
+			next(t, want(t, roles["non-voter"], "db", Options{}), Got, shortLease)
+			for _, n := range c.nodes {
+				if n != leader {
+					slowDown(t, n, tc.followers, nil)
+				}
+			}
+			time.Sleep(shortLease)
+			leader.mu.Lock()
+			leader.bench.disk = &stallingDisk{slowDisk: slowDisk{leader.bench.disk, t, tc.leader, nil}, lasts: tc.lasts}
+			leader.mu.Unlock()
+			steppedDown, moved := false, false
+			for began := time.Now(); time.Since(began) < 2*shortLease; time.Sleep(20 * time.Millisecond) {
+				moved = len(leader.Stats().Leads) == 0
+				steppedDown = steppedDown || moved
+			}
+			if steppedDown != tc.moves || moved != tc.moves {
+				t.Errorf("%+v: the Raft leader stepped down: %t; for good: %t", tc, steppedDown, moved)
+			}
+		})
+	}
+}
+
+// stallingDisk is slow for one save, unless that lasts.
+type stallingDisk struct {
+	slowDisk
+	lasts bool
+}
+
+func (d *stallingDisk) Save(state []byte) error {
+	err := d.slowDisk.Save(state)
+	if !d.lasts {
+		d.delay = 0
+	}
+	return err
+}
+
 // A single voter decides in memory at once, so only the saver keeps an unsaved grant from the candidate.
 func TestUnsavedGrantIsNeverRevealed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

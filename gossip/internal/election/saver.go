@@ -59,6 +59,7 @@ func (b *bench) flush(now time.Duration) error {
 			if s.done = nil; err != nil {
 				return err
 			}
+			b.voter.Saved(now - s.began)
 			b.release(&s.writing)
 		default:
 			if s.next.state == nil { // this output need not wait for a later write

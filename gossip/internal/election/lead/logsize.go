@@ -28,9 +28,30 @@ func (v *Voter) propose(claims []Claim) {
 		return
 	}
 	entry := pack.Encode(claims)
-	if v.node.Propose(entry) == nil {
-		v.proposed += len(entry)
+	if v.node.Propose(entry) != nil {
+		return
 	}
+	v.proposed += len(entry)
+	for _, c := range claims {
+		if !c.Free {
+			v.pending[c.Lead] = c
+		}
+	}
+}
+
+// While commits are slow, every candidate retries and every follower forwards the retries. An entry for each would slow
+// the commits further, so inLog and outrun keep out the claims that cannot change the table.
+
+// inLog reports whether this is another copy of a pending claim. The commit answers both.
+func (v *Voter) inLog(c Claim) bool {
+	p := v.pending[c.Lead]
+	return p.Number == c.Number && p.Stamp >= c.Stamp
+}
+
+// outrun reports whether another attempt's claim is pending, after which a grant to this one would fail.
+func (v *Voter) outrun(c Claim) bool {
+	p, ok := v.pending[c.Lead]
+	return ok && p.Number != c.Number
 }
 
 // backlog returns the bytes of the entries that are not applied yet, counting only a little beyond maxBacklog. Raft's

@@ -55,10 +55,11 @@ func TestLogIsBoundedWhileOnlyHeartbeatsArrive(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			q, v := twoOfThree(t)
 			q.maxMessage = 1200
-			ticks, request := 0, largeRequest(1)
+			ticks, stamp := 0, int64(0)
 			q.until("the end of the fault", func() bool {
 				for range tt.requests {
-					v.Ask(q.now, time.Unix(1, 0), request)
+					stamp++
+					v.Ask(q.now, time.Unix(1, 0), largeRequest(stamp))
 				}
 				ticks++
 				if ticks%tt.termLen == 0 {
@@ -114,4 +115,57 @@ func TestVoterWithAFullFileRecovers(t *testing.T) {
 	noError(t, err)
 	q.voters["n1"] = restarted
 	q.grants("after")
+}
+
+// Each candidate retries ten times while nothing commits, and two followers forward each retry.
+func TestRetriesDoNotMultiplyEntries(t *testing.T) {
+	for _, held := range []bool{false, true} {
+		q, v := twoOfThree(t)
+		if held {
+			q.grants("db")
+			q.until("the last commit", func() bool { return v.backlog() == 0 })
+		}
+		row := v.table.Rows["db"]
+		const retries = 10
+		before := v.node.Status().Progress[v.id].Match
+		for stamp := range int64(retries) {
+			for range 3 {
+				first := Claim{Lead: "db", Node: "client", Number: 1, Stamp: 2 + stamp, Term: row.Term, Seen: row.Stamp}
+				v.Ask(q.now, time.Unix(1, 0), []Claim{first})
+				rival := Claim{Lead: "db", Node: "rival", Number: 3, Stamp: 2 + stamp}
+				if answers := v.Ask(q.now, time.Unix(1, 0), []Claim{rival}); len(answers) != 1 || answers[0].Cause == "" {
+					t.Fatalf("held: %t; the rival is told %+v, want a reason to wait", held, answers)
+				}
+			}
+		}
+		q.until("the last commit", func() bool { return v.backlog() == 0 })
+		if entries := v.applied - before; entries != retries {
+			t.Errorf("held: %t; %d entries, want %d", held, entries, retries)
+		}
+		if row := v.table.Rows["db"]; row.Node != "client" || row.Stamp != 1+retries {
+			t.Errorf("held: %t; the row is %+v, want the client's last retry", held, row)
+		}
+	}
+}
+
+// The claim of a candidate that then dies is lost with its Raft term. It must not block others in a later one.
+func TestLostClaimBlocksNobody(t *testing.T) {
+	q := newQuorum(t, Member{Name: "n1", ID: 1}, Member{Name: "n2", ID: 3}, Member{Name: "n3", ID: 5})
+	v, other := q.voters["n1"], q.voters["n2"]
+	noError(t, v.node.Campaign())
+	q.until("the first lease to pass", func() bool { return q.now > 2*DefaultLease })
+	v.Ask(q.now, time.Unix(1, 0), []Claim{{Lead: "db", Node: "dead", Number: 3, Stamp: 1}})
+	delete(q.voters, "n1")
+	q.until("another leader's commit", func() bool { return other.applied > v.applied })
+	q.voters["n1"] = v
+	q.until("n1 to follow", func() bool { return !v.leads() && v.applied == other.applied })
+	q.until("n1 to lead again", func() bool {
+		for _, voter := range q.voters {
+			if voter.leads() {
+				voter.node.TransferLeader(v.id)
+			}
+		}
+		return v.leads()
+	})
+	q.grants("db")
 }

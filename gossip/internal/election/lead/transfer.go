@@ -3,6 +3,11 @@ package lead
 import (
 	"cmp"
 	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // successors returns the followers that can take over Raft leadership.
@@ -31,4 +36,46 @@ func (v *Voter) Resign() bool {
 	})
 	v.node.TransferLeader(best.ID)
 	return true
+}
+
+// offerLeadership asks the next follower to campaign if its recent saves took at most maxSave: at once, or if it can
+// commit within a time that is not 0.
+func (v *Voter) offerLeadership(maxSave, within time.Duration) []Out {
+	w, active := &v.disk, v.successors()
+	if len(active) == 0 {
+		return nil
+	}
+	to := active[w.attempts%len(active)]
+	// A follower saves before it asks for votes. If the next one got an offer meanwhile, they would split the vote.
+	saving := int64(min(maxSave, v.slowSave()) / v.Pace())
+	w.attempts, w.nextTransfer = w.attempts+1, w.ticks+saving+transferTicks
+	term := v.node.BasicStatus().GetTerm()
+	b, err := proto.Marshal(&pb.Message{Type: pb.MsgTimeoutNow.Enum(), From: &v.id, To: &to.ID, Term: &term})
+	must(err)
+	l := v.raftLetter(b)
+	l.MaxSave, l.Within, l.heartbeat = maxSave, within, true
+	return []Out{{to.Name, l}}
+}
+
+func (v *Voter) hearOffer(offer *pb.Message, l *Letter) {
+	switch {
+	case v.disk.slowerThan(cmp.Or(l.MaxSave, v.slowSave())): // this disk is no better
+	case l.Within > 0:
+		v.rehearse(offer, l.Within)
+	default:
+		_ = v.node.Step(offer) // ignored if the term has changed
+	}
+}
+
+// hearSuccessor handles a request for a vote. An offer does not wait for the successor's log to catch up, so that may
+// depose the Raft leader and then lose. A follower that refuses it has the longer log, and campaigns at once: an
+// election timeout would use up the rest of a short lease. PreVote makes that harmless if the successor has won.
+func (v *Voter) hearSuccessor(request *pb.Message) {
+	before := v.node.BasicStatus()
+	_ = v.node.Step(request)
+	after := v.node.BasicStatus()
+	followed := before.RaftState == raft.StateFollower && before.Lead != raft.None
+	if followed && after.Lead == raft.None && after.GetVote() == raft.None {
+		_ = v.node.Campaign()
+	}
 }
