@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strconv"
@@ -11,6 +12,14 @@ import (
 
 // kindStarved records that since the previous such event, processes waited for a CPU for Value nanoseconds.
 const kindStarved = "starved"
+
+// favor gives a process's session three times the CPU weight of the others. All hosts and their clients share the
+// machine's cores, and an agent needs far more than a client. With equal shares, a saturated machine stalls agents for
+// longer than a lease of 1 s allows, although no fault is in effect. Nice values only count within a session (sched(7)).
+func favor(pid int) {
+	// The process may have exited, and not every kernel groups sessions.
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", pid), []byte("-5"), 0)
+}
 
 // recordStarvation measures how busy the machine is, so that checkers can tell a slow machine from a slow product.
 // Without the kernel's pressure information, it sees only the pauses of the harness itself.

@@ -42,6 +42,7 @@ func enterSandbox() {
 	if err := rig.EnterSandbox(); err != nil {
 		must(fmt.Errorf("%w; %s is for internal use", err, roleVariable))
 	}
+	favor(os.Getpid()) // every fsync waits for syncGate
 	// The cgroups that `lead run` creates would outlive the run.
 	if err := unix.Mount("tmpfs", "/sys/fs/cgroup", "tmpfs", 0, ""); err != unix.ENOENT {
 		must(os.NewSyscallError("mount /sys/fs/cgroup", err))

@@ -47,6 +47,9 @@ func (h *host) startUnit(name string, u *unit) {
 	cmd := exec.Command(u.args[0], u.args[1:]...)
 	cmd.Stdout, cmd.Stderr = u.log, u.log
 	h.start(cmd)
+	if name == agentUnit {
+		favor(cmd.Process.Pid)
+	}
 	u.process, u.signaled = cmd.Process, false
 	go func() {
 		_ = cmd.Wait() // recorded below
