@@ -133,7 +133,8 @@ func TestRetriesDoNotMultiplyEntries(t *testing.T) {
 				first := Claim{Lead: "db", Node: "client", Number: 1, Stamp: 2 + stamp, Term: row.Term, Seen: row.Stamp}
 				v.Ask(q.now, time.Unix(1, 0), []Claim{first})
 				rival := Claim{Lead: "db", Node: "rival", Number: 3, Stamp: 2 + stamp}
-				if answers := v.Ask(q.now, time.Unix(1, 0), []Claim{rival}); len(answers) != 1 || answers[0].Cause == "" {
+				answers := v.Ask(q.now, time.Unix(1, 0), []Claim{rival})
+				if len(answers) != 1 || answers[0].Cause == "" {
 					t.Fatalf("held: %t; the rival is told %+v, want a reason to wait", held, answers)
 				}
 			}

@@ -36,7 +36,7 @@ func (v *Voter) timeCommits(now time.Duration) (offer []Out) {
 	}
 	if w.index != 0 {
 		took, slow := now-w.began, v.slowCommit()
-		if took > slow && w.lag+took > 4*slow && now >= w.nextOffer {
+		if took > slow && w.lag+took > 4*slow && now >= w.nextOffer && v.disk.ticks >= v.disk.nextTransfer {
 			w.nextOffer, offer = now+6*slow, v.offerLeadership(took/4, took/2) // a commit takes two saves
 		}
 		switch {

@@ -52,7 +52,8 @@ func (v *Voter) Saving(took time.Duration) []Out {
 
 // Saved reports how long a save has taken.
 func (v *Voter) Saved(took time.Duration) {
-	if v.disk.slowInARow++; took < v.slowSave() {
+	v.disk.slowInARow++
+	if took < v.slowSave() {
 		v.disk.slowInARow = 0
 	}
 }

@@ -68,14 +68,15 @@ func (v *Voter) hearOffer(offer *pb.Message, l *Letter) {
 }
 
 // hearSuccessor handles a request for a vote. An offer does not wait for the successor's log to catch up, so that may
-// depose the Raft leader and then lose. A follower that refuses it has the longer log, and campaigns at once: an
-// election timeout would use up the rest of a short lease. PreVote makes that harmless if the successor has won.
+// depose the Raft leader and then lose. Among three voters, it has lost if the other follower refuses, whose log is no
+// longer than the old leader's. That follower campaigns at once: an election timeout would use up a short lease. Among
+// more voters, the successor may still win, and a second campaign would depose it.
 func (v *Voter) hearSuccessor(request *pb.Message) {
 	before := v.node.BasicStatus()
 	_ = v.node.Step(request)
 	after := v.node.BasicStatus()
 	followed := before.RaftState == raft.StateFollower && before.Lead != raft.None
-	if followed && after.Lead == raft.None && after.GetVote() == raft.None {
+	if followed && after.Lead == raft.None && after.GetVote() == raft.None && len(v.table.Members) == 3 {
 		_ = v.node.Campaign()
 	}
 }
