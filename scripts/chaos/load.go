@@ -15,7 +15,7 @@ const kindStarved = "starved"
 
 // favor gives a process's session three times the CPU weight of the others. All hosts and their clients share the
 // machine's cores, and an agent needs far more than a client. With equal shares, a saturated machine stalls agents for
-// longer than a lease of 1 s allows, although no fault is in effect. Nice values only count within a session (sched(7)).
+// longer than a lease of 1 s allows, although no fault is in effect. A nice value counts only within a session.
 func favor(pid int) {
 	// The process may have exited, and not every kernel groups sessions.
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", pid), []byte("-5"), 0)
