@@ -70,7 +70,7 @@ func (v *Voter) hearOffer(offer *pb.Message, l *Letter) {
 // hearSuccessor handles a request for a vote. An offer does not wait for the successor's log to catch up, so that may
 // depose the Raft leader and then lose. Among three voters, it has lost if the other follower refuses, whose log is no
 // longer than the old leader's. That follower campaigns at once: an election timeout would use up a short lease. Among
-// more voters, the successor may still win, and a second campaign would depose it.
+// five voters, the successor may still win, and a second campaign would depose it.
 func (v *Voter) hearSuccessor(request *pb.Message) {
 	before := v.node.BasicStatus()
 	_ = v.node.Step(request)
