@@ -119,6 +119,19 @@ func twin(condition membership.Condition, places []place) (serving, failOpen []b
 		}
 		some = some || serving[n]
 	}
+	balance := 0 // checked instances that serve, less unchecked ones
+	for n, p := range places {
+		if serving[n] && isGone(p) {
+			balance--
+		} else if serving[n] {
+			balance++
+		}
+	}
+	for n, p := range places {
+		if !cutOff && balance >= 0 && isGone(p) && p.since >= time.Minute {
+			serving[n] = false
+		}
+	}
 	if some || len(places) == 1 && !cutOff {
 		return serving, failOpen
 	}
@@ -185,9 +198,12 @@ func TestAnAgentThatIsStartedAnewMovesNoTraffic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		condition, places := conditions(t), rapid.SliceOfN(rapid.Custom(anyPlace), 1, 5).Draw(t, "places")
 		p := &places[rapid.IntRange(0, len(places)-1).Draw(t, "restarted")]
-		*p = place{state: membership.Alive, says: p.says, port: 80, since: time.Minute, answer: Accepts}
+		*p = place{state: membership.Alive, says: p.says, port: 80, since: uncheckedFor - time.Second, answer: Accepts}
 		if !p.says.Serves() {
 			p.says = Passing
+		}
+		for n := range places { // a second absent agent can return the traffic to an unchecked instance
+			places[n].since = min(places[n].since, uncheckedFor-time.Second)
 		}
 		before := served(find(condition, places))
 		for _, then := range []place{{state: membership.Suspect}, {state: membership.Failed}, {state: membership.Left}, {state: membership.Alive, old: true}, {state: membership.Alive}} {

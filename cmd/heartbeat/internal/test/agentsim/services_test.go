@@ -4,6 +4,7 @@ package agentsim
 
 import (
 	"slices"
+	"time"
 
 	"heartbeat/membership"
 )
@@ -90,8 +91,9 @@ func (s *state) onlyAgentsRestarted(h *host, a answer) bool {
 		s.savedByOthers(h)
 	disturbed := slices.ContainsFunc(s.hosts, func(other *host) bool { return other.lastBadLink > max(0, own.agreed-60) })
 	listedAsGone := a.member.State == membership.Failed || a.member.State == membership.Left
-	looksFrozen := listedAsGone && h.lastPaused > own.agreed // see reference/services.md
+	looksFrozen := listedAsGone && h.lastPaused > own.agreed                           // see reference/services.md
+	unchecked := listedAsGone && time.Since(a.member.Since) >= time.Minute-time.Second // longer than a restart takes
 	// The only seed starts a new cluster if it remembers no peer.
 	refounded := s.option(oneSeed) && s.hosts[0].wipes > 0 && s.hosts[0].lastDown > own.agreed
-	return unchanged && remembered && !disturbed && !looksFrozen && !refounded
+	return unchanged && remembered && !disturbed && !looksFrozen && !unchecked && !refounded
 }

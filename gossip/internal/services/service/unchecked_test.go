@@ -1,0 +1,61 @@
+package service
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"heartbeat/membership"
+)
+
+func TestUncheckedInstancesLoseTheirTraffic(t *testing.T) {
+	absent := func(state membership.State, since time.Duration) place {
+		return place{state: state, since: since, says: Passing, port: 80, answer: Accepts}
+	}
+	places := map[rune]place{
+		'c': {state: membership.Alive, says: Passing, port: 80},
+		'f': {state: membership.Alive, says: Failing, port: 80},
+		'r': absent(membership.Left, uncheckedFor-time.Second), // restarting
+		's': absent(membership.Left, uncheckedFor),             // stopped
+		'k': absent(membership.Failed, time.Hour),              // killed
+	}
+	for _, c := range []struct {
+		name, instances, serving string
+		condition                membership.Condition
+		first                    func(*Body)
+	}{
+		{name: "a stop", instances: "ccs", serving: "++-"},
+		{name: "a crash", instances: "ck", serving: "+-"},
+		{name: "a restart", instances: "ccr", serving: "+++"},
+		{name: "most agents are down", instances: "csk", serving: "+++"},
+		{name: "most agents stop one after another", instances: "csr", serving: "+++"},
+		{name: "the checked ones fail", instances: "ffs", serving: "--+"},
+		{name: "this node is cut off", instances: "cck", serving: "+++", condition: membership.Minority},
+		{name: "only a canary is checked", instances: "cs", serving: "++", first: func(b *Body) { b.Weight = 1 }},
+		{name: "too few would be left", instances: "ccs", serving: "+++", first: func(b *Body) { b.MinHealthy = 3 }},
+	} {
+		var now, healthy []place
+		for _, letter := range c.instances {
+			now, healthy = append(now, places[letter]), append(healthy, places['c'])
+		}
+		f := facts(cmp.Or(c.condition, membership.Connected), now)
+		f.Before = Find(facts(membership.Connected, healthy))
+		slots := slices.Collect(f.Slots)
+		if c.first != nil {
+			c.first(slots[0].Body)
+		}
+		f.Slots = slices.Values(slots)
+		list, got := Find(f), ""
+		for _, i := range list.Of("web") {
+			got += map[bool]string{true: "+", false: "-"}[i.Serving]
+		}
+		if got != c.serving {
+			t.Errorf("%s: serving %s, want %s", c.name, got, c.serving)
+		}
+		if strings.Contains(c.instances, "r") && !list.Expires.Equal(f.Now.Add(time.Second)) {
+			t.Errorf("%s: the list expires at %v", c.name, list.Expires)
+		}
+	}
+}
