@@ -45,6 +45,12 @@ type aliased struct {
 	request io.Reader // nil until the first Read, which must wait for the stream's turn
 }
 
+// Foreign is that of the underlying stream.
+func (s *aliased) Foreign() bool {
+	inner, ok := s.Conn.(*stream)
+	return ok && inner.Foreign()
+}
+
 func (s *aliased) Read(p []byte) (int, error) {
 	if s.request == nil {
 		request, err := s.relabelRequest()

@@ -52,18 +52,31 @@ func (r *sealedReader) load() ([]byte, error) {
 	if err != nil {
 		return message, nil // memberlist cannot open it either, and tells the peer
 	}
-	return message, checkContent(content, s.dir)
+	opening, err := checkContent(content, s.dir)
+	s.foreign.Store(opening != nil && !opening.FromAgent())
+	return message, err
 }
 
-// checkContent checks a decrypted message. Its sender has a key, so only memberlist's own limits apply.
-func checkContent(message []byte, dir direction) error {
+// Foreign reports whether the stream has delivered an encrypted push/pull from another program than heartbeat.
+func (s *stream) Foreign() bool { return s.foreign.Load() }
+
+// checkContent checks a decrypted message. Its sender has a key, so only memberlist's own limits apply. For an inbound
+// push/pull, it also returns the opening.
+func checkContent(message []byte, dir direction) (opening *wire.Opening, err error) {
 	h, err := limits{members: mostMembers, userState: mostUserState}.inspect(message, dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	opensExchange := h.kind == msgPushPull && dir == inbound
 	if h.packed == 0 {
+		if opensExchange {
+			opening = wire.OpeningOf(message)
+		}
 		_, err := h.members.feed(message)
-		return err
+		return opening, err
+	}
+	if opensExchange {
+		opening = new(wire.Opening)
 	}
 	expander := expanders.Get().(*lzw.Reader)
 	defer expanders.Put(expander)
@@ -71,10 +84,13 @@ func checkContent(message []byte, dir direction) error {
 	buf := make([]byte, 4<<10)
 	for total := 0; total <= mostExpanded; {
 		n, end := expander.Read(buf)
+		if opening != nil {
+			_, _ = opening.Write(buf[:n]) // it never fails
+		}
 		if _, err := h.members.feed(buf[:n]); err != nil || end != nil { // memberlist reports corrupt data
-			return err
+			return opening, err
 		}
 		total += n
 	}
-	return refuse("it expands to more than %d bytes", mostExpanded)
+	return nil, refuse("it expands to more than %d bytes", mostExpanded)
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -37,6 +38,8 @@ type stream struct {
 	scan memberScan    // of a push/pull or ping
 	user int64         // the most bytes that may follow what scan follows
 	raw  int64         // bytes read from the connection
+
+	foreign atomic.Bool // see Foreign
 
 	mu         sync.Mutex
 	hard       time.Time // guarded by mu: no deadline is later; zero when outbound

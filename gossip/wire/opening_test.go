@@ -64,6 +64,8 @@ func TestWhoOpensAnExchange(t *testing.T) {
 		{"one of ours without", exchange(empty, ours), true},
 		{"a newcomer that does not know whom it asks", exchange(nil, ours), true},
 		{"the same with the most metadata and a label", append([]byte{typeLabel, 4, 'b', 'l', 'u', 'e'}, exchange(nil, full)...), true},
+		{"a member that does not know whom it asks", exchange(nil, ours, full), true},
+		{"a plain member that lists itself last", exchange(nil, ours, full, plain), false},
 		{"a request for the list", []byte(AskForMembers), true},
 		{"a plain newcomer", exchange(nil, plain), false},
 		{"a plain one without metadata", exchange(nil, nil), false},

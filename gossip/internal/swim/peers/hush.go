@@ -30,11 +30,13 @@ func (h *Hush) Dialled(conn net.Conn, toAgent bool) net.Conn {
 	return &discreet{Conn: conn, hush: h, isAgent: func() bool { return toAgent }, heard: func([]byte) {}}
 }
 
-// Accepted wraps an inbound stream, whose first bytes show whether the peer is a heartbeat node.
-func (h *Hush) Accepted(conn net.Conn) net.Conn {
+// Accepted wraps an inbound stream, whose first bytes show whether the peer is a heartbeat node. If they are encrypted,
+// foreign reports that it is not.
+func (h *Hush) Accepted(conn net.Conn, foreign func() bool) net.Conn {
 	var opening wire.Opening
 	heard := func(p []byte) { _, _ = opening.Write(p) }
-	return &discreet{Conn: conn, hush: h, isAgent: opening.FromAgent, heard: heard, awaitsRequest: true}
+	isAgent := func() bool { return opening.FromAgent() && !foreign() }
+	return &discreet{Conn: conn, hush: h, isAgent: isAgent, heard: heard, awaitsRequest: true}
 }
 
 // discreet is a stream that has a turn between SetDeadline and its next use. It is not safe for concurrent use, which

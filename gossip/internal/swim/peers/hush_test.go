@@ -28,7 +28,7 @@ func withholds(h *Hush, conn net.Conn) bool {
 func TestConcurrentStreamsEachGetTheirOwnUserState(t *testing.T) {
 	var h Hush
 	accepted := func() net.Conn {
-		conn := h.Accepted(idleConn{})
+		conn := h.Accepted(idleConn{}, func() bool { return false })
 		_ = conn.SetDeadline(time.Time{})
 		runtime.Gosched()
 		_, _ = conn.Read(make([]byte, 16))
@@ -73,7 +73,7 @@ func TestTurnEndsBeforeAStreamIsUsed(t *testing.T) {
 		_ = conn.SetDeadline(time.Time{})
 		use(conn)
 	}
-	_ = h.Accepted(idleConn{}).SetDeadline(time.Time{})
+	_ = h.Accepted(idleConn{}, func() bool { return false }).SetDeadline(time.Time{})
 	if h.Now() {
 		t.Error("an inbound stream has a turn before its request")
 	}
