@@ -51,7 +51,8 @@ type StartRunRequest struct {
 	// invocation, if any.
 	Term uint64 `json:"term,omitempty"`
 	// Run names the run, in up to 128 bytes. The voters never repeat a name of the same lead. A name that is an
-	// RFC 3339 time is refused before that time, and when it is older than all remembered times.
+	// RFC 3339 time is refused before that time, and when it is older than all remembered times. Any other name is
+	// refused if its run succeeded over a day ago (or Keep, if that is longer), or before the lead's last 33 runs.
 	Run string `json:"run,omitempty"`
 	// Keep applies to an unnamed run: it covers all invocations that began until Keep after its end, or after the end
 	// of its lease if it was interrupted.

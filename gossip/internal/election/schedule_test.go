@@ -84,8 +84,9 @@ func TestDisplacedNamedRunsAreNotRepeated(t *testing.T) {
 			c.kill(voter)
 			c.start(voter)
 		}
-		r.run("monday", false, nil)
-		r.run("build-2", false, nil)
+		r.run("monday", false, ErrRunIDUsed)
+		r.run("build-2", false, ErrRunIDUsed)
+		r.run("build-14", false, nil) // the oldest of the last 33
 		r.run("build-3", true, nil)
 	})
 }

@@ -3,6 +3,7 @@ package lead
 import (
 	"maps"
 	"slices"
+	"time"
 )
 
 // A run whose ID is not a time must not be repeated after later runs have displaced it from Record.Past. No bounded
@@ -13,12 +14,14 @@ import (
 // As in schedule.go, the Raft leader decides before it proposes a write, so voters of all releases apply the same log.
 
 const (
-	// MaxRunRanges bounds the ranges of all leads together, which take up to 29 bytes each.
+	// MaxRunRanges bounds the ranges of all leads together, which take up to 34 bytes each.
 	MaxRunRanges = 512
 	// ownPatterns are granted to each lead beyond that, so that one job with random IDs stops no other.
 	ownPatterns = 2
 	// maxDigits fit into a uint64. Further ones are part of the pattern.
 	maxDigits = 19
+	// sameRunWithin is how long after a run's start an invocation with its ID can come from another host that is late.
+	sameRunWithin = 24 * time.Hour
 )
 
 // RunRange is the IDs of one pattern whose digits, read as one number, are between Low and High.
@@ -28,6 +31,7 @@ type RunRange struct {
 	Pattern   uint64 // the hash of the ID with zeros for its digits
 	Low, High uint64
 	State     RunState // of the run, if the range has only one
+	Started   int64    // of that run, in Unix seconds; 0 if a release up to 0.13.0 has stored the range
 }
 
 // rangeOf returns the range that has only this ID. It reports false for an ID that is empty or a time.
@@ -55,6 +59,7 @@ func withRun(ranges []RunRange, run Run) []RunRange {
 		return ranges
 	}
 	r.State = run.State
+	r.Started = run.Started / 1000
 	return append(slices.Clone(ranges), r)
 }
 
@@ -63,14 +68,22 @@ func withRun(ranges []RunRange, run Run) []RunRange {
 func (t *Table) repeated(c Claim) *Result {
 	id, record := c.Write.Run.ID, t.Records[c.Lead]
 	asked, named := rangeOf(id)
-	if _, covered := t.covering(c, record.Run); c.Write.Op != StartRun || !named || covered {
+	if c.Write.Op != StartRun || !named {
+		return nil
+	}
+	if run, covered := t.covering(c, record.Run); covered {
+		started, latest := record.startOf(id)
+		if run.State == Succeeded && recurs(c, latest) {
+			return &Result{Number: c.Number, Outcome: Covered, TooOld: true, Run: Run{ID: id, State: Succeeded, Started: started}}
+		}
 		return nil
 	}
 	for _, r := range record.Named {
 		switch {
 		case r.Pattern != asked.Pattern || asked.Low < r.Low || asked.Low > r.High:
-		case r.Low == r.High:
-			return &Result{Number: c.Number, Outcome: Covered, Run: Run{ID: id, State: r.State}}
+		case r.Low == r.High: // no host is so late that all of Record.Past has run meanwhile
+			run := Run{ID: id, State: r.State, Started: r.Started * 1000}
+			return &Result{Number: c.Number, Outcome: Covered, TooOld: r.State == Succeeded, Run: run}
 		default:
 			return &Result{Number: c.Number, Outcome: Covered, TooOld: true, Run: Run{ID: id, State: Interrupted}}
 		}
@@ -87,6 +100,32 @@ func (t *Table) repeated(c Claim) *Result {
 		return nil
 	}
 	return &Result{Number: c.Number, Outcome: NoRoom, Run: Run{ID: id}}
+}
+
+// recurs reports whether an invocation is too late to belong to the run with its ID. It is then a new run under an old
+// ID, such as monday, and must fail: to report the old success would skip the job silently.
+func recurs(c Claim, started int64) bool {
+	invoked := c.Wall - c.Write.Age.Milliseconds()
+	return invoked-started > max(sameRunWithin, c.Write.Run.Keep).Milliseconds()
+}
+
+// startOf returns when a remembered run started, in Unix milliseconds. If that was not stored, started is 0, and latest
+// is the start of a later run.
+func (r Record) startOf(id string) (started, latest int64) {
+	latest = r.Run.Started
+	if id == r.Run.ID {
+		return latest, latest
+	}
+	asked, _ := rangeOf(id)
+	for _, named := range slices.Backward(r.Named) {
+		if named.Started != 0 {
+			latest = named.Started * 1000
+		}
+		if named.Pattern == asked.Pattern && named.Low == asked.Low && named.High == asked.High {
+			return named.Started * 1000, latest
+		}
+	}
+	return 0, r.Run.Started // it was merged into a range
 }
 
 func patterns(ranges []RunRange) map[uint64]bool {

@@ -58,3 +58,42 @@ func TestFullTableForgetsNoNamedRun(t *testing.T) {
 		t.Errorf("the table has %d ranges", ranges)
 	}
 }
+
+func TestRecurringRunIDIsRefusedWithItsDate(t *testing.T) {
+	const hour = int64(time.Hour / time.Millisecond)
+	began := time.Date(2026, 3, 2, 2, 0, 0, 0, time.UTC).UnixMilli()
+	for _, c := range []struct {
+		name      string
+		later     int   // runs since
+		after     int64 // hours
+		write     Write
+		undated   bool // as stored by 0.13.0
+		refused   bool
+		wantStart int64
+	}{
+		{name: "a late host", after: 23},
+		{name: "a late host, after other runs", later: MaxPastRuns, after: 23},
+		{name: "the last run", after: 25, refused: true, wantStart: began},
+		{name: "a week later", later: 6, after: 7 * 24, refused: true, wantStart: began},
+		{name: "beyond the last runs", later: MaxPastRuns + 1, refused: true, wantStart: began},
+		{name: "a host that has waited for the result", after: 30, write: Write{Age: 29 * time.Hour}},
+		{name: "a longer keep", after: 30, write: Write{Run: Run{Keep: 48 * time.Hour}}},
+		{name: "without a date", later: 2, after: 7 * 24, undated: true, refused: true},
+	} {
+		table := &Table{Rows: map[string]Row{"job": {Node: "n1", Number: 1, Term: 1}}}
+		for n := range 1 + c.later {
+			for _, w := range []Write{{Op: StartRun, Run: Run{ID: fmt.Sprint("week-", n)}}, {Op: FinishRun, Run: Run{State: Succeeded}}} {
+				w.After = table.Writes + 1
+				table.Write(Claim{Lead: "job", Term: 1, Wall: began + int64(n)*1000, Write: &w})
+			}
+		}
+		if c.undated {
+			table.Records["job"].Named[0].Started = 0
+		}
+		c.write.Op, c.write.Run.ID = StartRun, "week-0"
+		got := table.repeated(Claim{Lead: "job", Wall: began + c.after*hour, Write: &c.write})
+		if (got != nil) != c.refused || c.refused && (!got.TooOld || got.Run.Started != c.wantStart) {
+			t.Errorf("%s: got %+v", c.name, got)
+		}
+	}
+}

@@ -10,6 +10,6 @@ func TestStoredRangesOfRunIDs(t *testing.T) {
 	a := startOn(t, map[string][]byte{"voter": unzip(t, old("0.13.0/voter.gz"))})
 	await(t, func() string { return a.get(t, "/v1/leads") }, `"leads":true`, `"name":"release"`)
 	run := []string{"--address", "unix:" + a.socket, "lead", "run", "release", "--run"}
-	await(t, a.background(t, append(run, "build-1", "--", "true")...), "has already succeeded")
+	await(t, a.background(t, append(run, "build-1", "--", "true")...), "that ID was already used earlier")
 	await(t, a.background(t, append(run, "build-41", "--", "echo", "executed")...), "executed\n")
 }

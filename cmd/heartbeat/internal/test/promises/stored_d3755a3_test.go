@@ -89,7 +89,7 @@ func TestStoredAfterF3e54e8(t *testing.T) {
 
 	// No list shows earlier runs or a fence that is due.
 	run := []string{"--address", "unix:" + a.socket, "lead", "run"}
-	await(t, a.background(t, append(run, "nightly", "--run", "monday", "--", "true")...), "has already succeeded")
+	await(t, a.background(t, append(run, "nightly", "--run", "monday", "--", "true")...), "that ID was already used on 2026-12-25")
 	await(t, a.background(t, append(run, "power", "--fence", "true", "--", "echo", "done")...), "done\n", "fencing the previous leader")
 }
 
