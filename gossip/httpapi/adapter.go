@@ -111,8 +111,8 @@ func (s *Server) Block(w http.ResponseWriter, r *http.Request, changed <-chan st
 			over = true
 		case <-s.stopping.Done():
 			return gossip.ErrClosed
-		case <-r.Context().Done():
-			return r.Context().Err()
+		case <-rec.sending.Done():
+			return rec.sending.Err()
 		}
 	}
 }

@@ -282,7 +282,7 @@ func (l serverLog) Write(p []byte) (int, error) {
 func (s *Service) wrap(router http.Handler, adapter *Adapter) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		begin := time.Now()
-		rec := &recorder{ResponseWriter: w, conn: connOf(r)}
+		rec := &recorder{ResponseWriter: w, conn: connOf(r), sending: r.Context()}
 		if adapter != nil {
 			rec.writeError = func(p Problem) { adapter.WriteError(rec, r, p) }
 			rec.unauthorized = adapter.UnauthorizedStatus
@@ -352,6 +352,8 @@ type recorder struct {
 	status   int
 	onStatus func() // called once the status is known; may be nil
 	subject  string // see auditSubject
+	// sending ends when the client closes its connection, if only for sending. See outlastHalfClose.
+	sending context.Context
 
 	slot         chan struct{} // that the request holds; see takeSlot
 	writeError   func(Problem) // set for an adapter's request

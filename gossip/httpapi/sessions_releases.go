@@ -95,7 +95,7 @@ func (s *Server) postReleaseClaim(w http.ResponseWriter, r *http.Request) error 
 	if err := cmp.Or(errMax, errWait, errLease); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), time.Duration(wait)*time.Millisecond)
+	ctx, cancel := context.WithTimeout(recorderOf(w).sending, time.Duration(wait)*time.Millisecond)
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
 	WriteJSON(w, ClaimedReleases{Releases: toReleases(k.Claim(ctx, int(most), lease))})
