@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
@@ -99,10 +100,15 @@ type api struct {
 // apiNode is the node with the agent's way to leave.
 type apiNode struct {
 	*gossip.Node
-	agent *agent
+	agent        *agent
+	leaveTimeout time.Duration
 }
 
-func (n apiNode) Leave(ctx context.Context) error { return n.agent.saveAndLeave(ctx, leaveSaveTime) }
+func (n apiNode) Leave(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, n.leaveTimeout)
+	defer cancel()
+	return n.agent.saveAndLeave(ctx, min(n.leaveTimeout/5, leaveSaveTime))
+}
 
 func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 	registry, err := newRegistry()
@@ -115,7 +121,9 @@ func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 	}
 	p := &api{listeners: l, secrets: sec, registry: registry}
 	cfg := httpapi.ServerConfig{
-		Node: apiNode{a.node, a}, Version: a.opts.Version, Ready: a.ready, WhyNotReady: a.whyNotReady, Logs: a.hub, History: a.history, OwnServices: a.services,
+		Node: apiNode{a.node, a, a.settings.Leave.Timeout}, BeginLeave: a.beginLeave,
+		Version: a.opts.Version, Ready: a.ready, WhyNotReady: a.whyNotReady,
+		Logs: a.hub, History: a.history, OwnServices: a.services,
 		Token: sec.Token, Grants: sec.Grants, TLS: sec.TLS,
 		OnLeave: func() { close(a.leaving) }, // called once
 		Persist: a.savers.flush, Registry: registry, Logger: a.log, Seeds: a.currentSeeds, OwnSeed: a.ownSeed.Load,
