@@ -12,7 +12,8 @@ func (a *app) leadRunCmd() *cli.Command {
 		Description: `  heartbeat lead run worker -- /usr/local/bin/worker
 Waits to acquire the lead, runs the command, and stops it before another host can become
 leader: with SIGTERM, then with SIGKILL shortly before the lease ends. A command that
-fails is restarted. If it exits 0, the lead is released and lead run exits.
+fails is restarted. If it exits 0, the lead is released and lead run exits. After SIGTERM,
+lead run exits 0 if it was a standby or its command then exits 0, unless that is a job.
 
 With --keep or --run, the command is a scheduled job that all hosts start and one runs.
 The voters record each run, and it is not repeated unless --tries allows that. The other
