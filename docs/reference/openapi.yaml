@@ -169,6 +169,23 @@ paths:
       tags:
       - announcements
       x-role: app
+  /v1/checks:
+    get:
+      description: The output may contain secrets, so it is not gossiped, logged or saved. TTL checks are omitted.
+      operationId: getChecks
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/CheckResults'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: List the last run of each of this node's health checks
+      tags:
+      - services
+      x-role: admin
   /v1/debug/goroutine:
     get:
       operationId: getDebugGoroutine
@@ -1919,6 +1936,45 @@ components:
       - abstentions
       - answers
       - hearers
+      type: object
+    CheckResult:
+      properties:
+        at:
+          description: When the run ended.
+          format: date-time
+          type: string
+        check:
+          description: The kind of the check, or the name of its program.
+          type: string
+        id:
+          description: The ID of the instance.
+          type: string
+        output:
+          description: The last 4 KiB of a program's output, or the text of an error.
+          type: string
+        result:
+          description: What other nodes can learn, such as `exit 1`.
+          type: string
+        service:
+          description: The name of the service.
+          type: string
+      required:
+      - service
+      - id
+      - check
+      - at
+      - result
+      - output
+      type: object
+    CheckResults:
+      properties:
+        checks:
+          description: The checks that have run, by instance.
+          items:
+            $ref: '#/components/schemas/CheckResult'
+          type: array
+      required:
+      - checks
       type: object
     ClaimedReleases:
       properties:
@@ -3949,6 +4005,9 @@ components:
           type: string
         tls:
           description: Use TLS for `grpc`.
+          type: boolean
+        tls_allow_expired:
+          description: Accept a certificate that has expired or is not valid yet.
           type: boolean
         tls_server_name:
           description: The name to request and verify.

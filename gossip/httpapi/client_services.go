@@ -37,3 +37,8 @@ func (c *Client) Service(ctx context.Context, name string, opts ServiceOptions) 
 	}
 	return fetch[ServiceAnswer](ctx, c, c.timeout, http.MethodGet, "/v1/services/"+pathSegment(name), q, nil)
 }
+
+// Checks returns the last run of each health check on the agent's host, with its output. It needs the admin role.
+func (c *Client) Checks(ctx context.Context) (*CheckResults, error) {
+	return fetch[CheckResults](ctx, c, c.timeout, http.MethodGet, "/v1/checks", nil, nil)
+}

@@ -27,6 +27,7 @@ var allowed = map[string]string{
 	"/v1/status": "GET, HEAD",
 	"/v1/links":  "GET, HEAD", "/v1/links/probe": "POST", "/v1/measurements": "GET, HEAD",
 
+	"/v1/checks":   "GET, HEAD",
 	"/v1/detector": "GET, HEAD", "/v1/debug/log": "GET, HEAD", "/v1/debug/goroutine": "GET, HEAD", "/v1/debug/heap": "GET, HEAD",
 
 	"/healthz": "GET, HEAD", "/readyz": "GET, HEAD", "/metrics": "GET, HEAD",

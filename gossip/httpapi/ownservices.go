@@ -99,6 +99,39 @@ type ServiceCheck struct {
 	TLS           bool               `json:"tls,omitempty"`
 	TLSVerify     bool               `json:"tls_verify,omitempty"`
 	TLSServerName string             `json:"tls_server_name,omitempty"`
+	// TLSAllowExpired accepts a certificate that has expired or is not valid yet.
+	TLSAllowExpired bool `json:"tls_allow_expired,omitempty"`
+}
+
+// CheckResults is the response to GET /v1/checks.
+type CheckResults struct {
+	Checks []CheckResult `json:"checks"`
+}
+
+// CheckResult is the last run of a health check on this node.
+type CheckResult struct {
+	// Service is the name of the service, and ID that of the instance.
+	Service string `json:"service"`
+	ID      string `json:"id"`
+	// Check is the kind of the check, or the name of its program.
+	Check string `json:"check"`
+	// At is when the run ended.
+	At time.Time `json:"at"`
+	// Result is what other nodes can learn, such as "exit 1".
+	Result string `json:"result"`
+	// Output is the last 4 KiB of a program's output, or the text of an error.
+	Output string `json:"output"`
+}
+
+// checkReporter is an optional extension of OwnServices.
+type checkReporter interface{ CheckResults() []CheckResult }
+
+func (s *Server) getChecks(_ *http.Request, own OwnServices) (any, error) {
+	out := CheckResults{Checks: []CheckResult{}}
+	if reporter, ok := own.(checkReporter); ok {
+		out.Checks = append(out.Checks, reporter.CheckResults()...)
+	}
+	return out, nil
 }
 
 // BeatRequest is the body of POST /v1/services/{name}/beat.

@@ -58,6 +58,8 @@ routes:
   GET /v1/services: Summarize all services.
   GET /v1/services/{name}: List a service's instances. An unknown name gives 404 `no-such-service`.
   GET /check/{name}: Check this node's instance of a service. The status is 200 if it is healthy and 503 otherwise.
+  GET /v1/checks: List the last run of each of this node's health checks. The output may contain secrets, so it is
+    not gossiped, logged or saved. TTL checks are omitted.
   POST /v1/services: Register or update a service on this node. A service defined in a file gives 409 `service-file`.
   POST /v1/services/{name}/remove: Deregister a service from this node.
   POST /v1/services/{name}/beat: Pass or fail a TTL check. The first request creates the service. It becomes `failing` unless
@@ -328,6 +330,16 @@ fields:
     tcp: Host and port that must accept a connection.
     every: Check interval. The default is `2s`.
     timeout: Check timeout. The default is `1s`.
+    tls_allow_expired: Accept a certificate that has expired or is not valid yet.
+  CheckResults:
+    checks: The checks that have run, by instance.
+  CheckResult:
+    service: The name of the service.
+    id: The ID of the instance.
+    check: The kind of the check, or the name of its program.
+    at: When the run ended.
+    result: What other nodes can learn, such as `exit 1`.
+    output: The last 4 KiB of a program's output, or the text of an error.
   ServiceNames:
     services: The IDs of the affected instances.
   BeatRequest:

@@ -31,7 +31,7 @@ func (a *app) commands() []*cli.Command {
 		a.observersCmd(),
 		a.journalCmd(),
 		a.partitionsCmd(),
-		a.servicesCmd(),
+		a.servicesCmd(), a.checksCmd(),
 		a.renderCmd(),
 		a.leadsCmd(),
 		a.leadCmd(),

@@ -28,7 +28,8 @@ const (
 var (
 	// harmless are the keys of service and task files whose values a bundle shows.
 	harmless = strings.Fields(`name id address port protocol weight pass fail none remove_after tcp grpc ttl method status
-		tls tls_verify strict every timeout dev user schedule timezone service lease priority tries overdue file kind`)
+		tls tls_verify tls_allow_expired strict every timeout dev user schedule timezone service lease priority tries
+		overdue file kind`)
 	// opaque are the keys below which users choose the keys too.
 	opaque = []string{"headers", "env", "body", "tags"}
 

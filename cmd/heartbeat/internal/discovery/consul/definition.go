@@ -228,6 +228,7 @@ func (d *definition) readCheck(o *object, defaultID string) {
 	c.TLS = c.GRPC != "" && o.flag("grpc_use_tls")
 	if skip := o.flag("tls_skip_verify"); c.usesTLS() || c.FollowRedirects {
 		c.TLSVerify, c.TLSServerName = !skip, o.text("tls_server_name")
+		c.TLSAllowExpired = skip
 	}
 	d.Checks = append(d.Checks, c)
 }

@@ -36,7 +36,7 @@ func TestTagsRoundTrip(t *testing.T) {
 func TestDefinitions(t *testing.T) {
 	for check, want := range map[string]string{
 		`"GRPC":"127.0.0.1:1/a","GRPCUseTLS":true`:             `"grpc":"127.0.0.1:1/a","tls":true,"tls_verify":true`,
-		`"HTTP":"https://localhost","TLSSkipVerify":true`:      `"timeout":"10s"}`,
+		`"HTTP":"https://localhost","TLSSkipVerify":true`:      `"timeout":"10s","tls_allow_expired":true}`,
 		`"TCP":":80","SuccessBeforePassing":4`:                 `"pass":4,"fail":1,"none":"empty","checks":[{"tcp":"localhost:80"`,
 		`"TCP":":80","DeregisterCriticalServiceAfter":"5s"`:    `"remove_after":"1m0s"`,
 		`"TCP":":80","deregister_critical_service_after":"2h"`: `"remove_after":"2h0m0s"`,

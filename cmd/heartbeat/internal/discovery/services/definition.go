@@ -69,6 +69,7 @@ var checkFields = []setting.Of[check.Check]{
 	{Key: "tls_verify", Kind: "bool", Field: func(c *check.Check) any { return &c.TLSVerify }},
 	{Key: "tls_server_name", Kind: "string", Field: func(c *check.Check) any { return &c.TLSServerName }},
 	{Key: "tls_ca", Kind: "string", Field: func(c *check.Check) any { return &c.TLSCA }},
+	{Key: "tls_allow_expired", Kind: "bool", Field: func(c *check.Check) any { return &c.TLSAllowExpired }},
 	{Key: "strict", Kind: "bool", Field: func(c *check.Check) any { return &c.Strict }},
 	{Key: "follow_redirects", Kind: "bool", Field: func(c *check.Check) any { return &c.FollowRedirects }},
 	{Key: "pass", Kind: "int", Bounds: "1 to 64", Field: func(c *check.Check) any { return &c.Pass }},

@@ -29,7 +29,7 @@ func (s *Services) Collect(metrics chan<- prometheus.Metric) {
 				continue // it has not run yet
 			}
 			good, warned := 1.0, 0.0
-			switch c.last {
+			switch c.last.Grade {
 			case health.Failing:
 				good = 0
 			case health.Warning:

@@ -130,6 +130,7 @@ func (s *Services) Define(r httpapi.ServiceRegistration) (Definition, error) {
 // DefineCheck adds the fields of a registered check to c, and validates the result.
 func (s *Services) DefineCheck(rc httpapi.ServiceCheck, c check.Check) (check.Check, error) {
 	c.TLS, c.TLSVerify, c.TLSServerName = rc.TLS, rc.TLSVerify, rc.TLSServerName
+	c.TLSAllowExpired = rc.TLSAllowExpired
 	if rc.Headers != nil {
 		c.Headers = maps.Clone(*rc.Headers)
 	}

@@ -39,7 +39,8 @@ type watched struct {
 	label      string // unique within the service
 	state      *health.Check
 	took       time.Duration      // by the last run; 0 before one has ended
-	last       health.Grade       // of the last run
+	last       health.Outcome     // of the last run
+	lastAt     time.Time          // when that ended
 	skipped    bool               // the last run had a local error
 	afterDrain bool               // no run has passed since a drain ended
 	stop       context.CancelFunc // nil until it is started

@@ -42,7 +42,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 		"/v1/history", "/v1/why/n3", "/v1/partitions", "/v1/tags", "/v1/keys", "/v1/services", "/v1/announcements",
 		"/v1/status", "/v1/leads", "/v1/sessions", "/healthz", "/readyz", "/metrics", "/v1/links", "/v1/measurements"}
 	get(lists...)
-	get("/v1/detector", "/v1/debug/log", "/v1/debug/goroutine", "/v1/debug/heap")
+	get("/v1/checks", "/v1/detector", "/v1/debug/log", "/v1/debug/goroutine", "/v1/debug/heap")
 	post("/v1/links/probe", "{}")
 	api.call(n1, "GET /v1/members/nobody", "", 404)
 	api.call(n1, "GET /check/web", "", 503)

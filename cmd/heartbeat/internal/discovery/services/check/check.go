@@ -3,10 +3,13 @@ package check
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
+	"strings"
 	"syscall"
 	"time"
 
@@ -37,6 +40,8 @@ type Check struct {
 	TLSVerify     bool   `json:"tls_verify,omitempty"`
 	TLSServerName string `json:"tls_server_name,omitempty"`
 	TLSCA         string `json:"tls_ca,omitempty"`
+	// TLSAllowExpired accepts a certificate outside its validity period.
+	TLSAllowExpired bool `json:"tls_allow_expired,omitempty"`
 
 	Every   time.Duration `json:"every"`   // 0 for a check that is not scheduled
 	Timeout time.Duration `json:"timeout"` // a run that outlasts Every delays the next one
@@ -83,7 +88,7 @@ func (c Check) Look(ctx context.Context) health.Outcome {
 
 func networkTraits(name, host, options string, secure bool) traits {
 	if secure {
-		options += " tls_verify tls_server_name tls_ca"
+		options += " tls_verify tls_server_name tls_ca tls_allow_expired"
 	}
 	return traits{name: name, host: host, options: "every timeout pass fail " + options, every: 2 * time.Second, timeout: time.Second}
 }
@@ -120,10 +125,48 @@ func (c Check) unreached(ctx context.Context, err error) health.Outcome {
 	case errors.As(err, &errno):
 		return failed("%v", errno)
 	}
+	found := failed("%s", classify(err))
 	for inner := errors.Unwrap(err); inner != nil; inner = errors.Unwrap(err) {
 		err = inner
 	}
-	return failed("%s", c.redact(err.Error()))
+	found.Detail = c.detail(err.Error())
+	return found
+}
+
+// classify names the kind of an error. Its own text may quote the server's response, a redirect or a certificate.
+func classify(err error) string {
+	for _, own := range []error{errRedirectLoop, errRedirectAway, errExpired, errNotYetValid} {
+		if errors.Is(err, own) {
+			return own.Error()
+		}
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return "the certificate failed verification"
+	}
+	if _, ok := errors.AsType[*net.DNSError](err); ok {
+		return "cannot resolve the host name"
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return "the server closed the connection"
+	}
+	return "no valid response"
+}
+
+// maxDetail bounds the output that the agent keeps of each check.
+const maxDetail = 4 << 10
+
+// detail returns the end of a text, which is where a script's error is, as plain text without known credentials.
+func (c Check) detail(text string) string {
+	if len(text) > maxDetail {
+		text = text[len(text)-maxDetail:]
+		if _, whole, found := strings.Cut(strings.TrimSpace(text), "\n"); found {
+			text = whole
+		}
+	}
+	if text = strings.TrimSpace(text); text == "" {
+		return ""
+	}
+	return plaintext.CleanLines(strings.ToValidUTF8(c.redact(text), "\ufffd"))
 }
 
 // exhausted reports whether the agent has run out of descriptors, ports, memory or processes.

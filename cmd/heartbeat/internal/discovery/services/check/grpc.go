@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -54,7 +55,10 @@ func (c grpcCheck) probe(ctx context.Context) health.Outcome {
 		case code == "12":
 			return failed("the server does not implement grpc.health.v1")
 		case code != "0":
-			return failed("gRPC status %.8s", code)
+			if number, err := strconv.ParseUint(code, 10, 16); err == nil {
+				return failed("gRPC status %d", number)
+			}
+			return failed("invalid gRPC status")
 		}
 		if status := servingStatus(body); status != "SERVING" {
 			return failed("%s", status)

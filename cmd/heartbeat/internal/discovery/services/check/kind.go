@@ -55,6 +55,7 @@ func (c *Check) Complete() error {
 		{"every", c.Every != 0}, {"timeout", c.Timeout != 0}, {"strict", c.Strict}, {"method", c.Method != ""},
 		{"body", c.Body != ""}, {"headers", len(c.Headers) > 0}, {"status", len(c.Status) > 0}, {"tls", c.TLS},
 		{"tls_verify", c.TLSVerify}, {"tls_server_name", c.TLSServerName != ""}, {"tls_ca", c.TLSCA != ""},
+		{"tls_allow_expired", c.TLSAllowExpired},
 		{"follow_redirects", c.FollowRedirects}, {"pass", c.Pass != 0}, {"fail", c.Fail != 0},
 	} {
 		switch {

@@ -1,6 +1,11 @@
 package check
 
 import (
+	"bufio"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/pem"
 	"io"
 	"net/http"
@@ -40,9 +45,9 @@ func TestHTTPOptions(t *testing.T) {
 	url, headers := server.URL, map[string]string{"host": "shop.example", "x-probe": "1"}
 	expectOutcome(t, Check{HTTP: url, Method: "POST", Body: "{}", Headers: headers, Status: []int{429}}, health.Passing, "429")
 	expectOutcome(t, Check{HTTP: url, Status: []int{429}}, health.Failing, "200")
-	expectOutcome(t, Check{HTTP: url, TLSVerify: true}, health.Failing, "x509")
+	expectOutcome(t, Check{HTTP: url, TLSVerify: true}, health.Failing, "the certificate failed verification")
 	expectOutcome(t, Check{HTTP: url, TLSVerify: true, TLSCA: ca}, health.Passing, "200")
-	expectOutcome(t, Check{HTTP: url, TLSVerify: true, TLSCA: ca, TLSServerName: "other.test"}, health.Failing, "not other.test")
+	expectOutcome(t, Check{HTTP: url, TLSVerify: true, TLSCA: ca, TLSServerName: "other.test"}, health.Failing, "failed verification")
 }
 
 func TestTimeoutClosesAHungHandshake(t *testing.T) {
@@ -114,5 +119,44 @@ func TestRedact(t *testing.T) {
 		if got := strings.ReplaceAll(c.redact(text), redacted, "*"); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestCertificateMustBeCurrent(t *testing.T) {
+	public, private, _ := ed25519.GenerateKey(nil)
+	for validFrom, text := range map[time.Duration]string{-time.Hour: "200", -3 * time.Hour: "has expired", time.Hour: "not valid yet"} {
+		template := &x509.Certificate{NotBefore: time.Now().Add(validFrom), NotAfter: time.Now().Add(validFrom + 2*time.Hour)}
+		der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		server.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}}
+		server.EnableHTTP2 = true
+		server.StartTLS()
+		defer server.Close()
+		expectOutcome(t, Check{GRPC: server.Listener.Addr().String(), TLS: true}, health.Failing, text)
+		grade := health.Failing
+		if text == "200" {
+			grade = health.Passing
+		}
+		expectOutcome(t, Check{HTTP: server.URL}, grade, text)
+		expectOutcome(t, Check{HTTP: server.URL, TLSAllowExpired: true}, health.Passing, "200")
+	}
+}
+
+// The errors of net/http quote a malformed response.
+func TestServerTextIsOnlyADetail(t *testing.T) {
+	ln := listen(t)
+	go func() {
+		if conn, err := ln.Accept(); err == nil {
+			defer conn.Close()
+			_, _ = http.ReadRequest(bufio.NewReader(conn))
+			_, _ = conn.Write([]byte("made-up-7f3a9c\r\n\r\n"))
+		}
+	}()
+	found := Check{HTTP: "http://" + ln.Addr().String(), Timeout: time.Minute}.Look(t.Context())
+	if found.Text != "no valid response" || !strings.Contains(found.Detail, "made-up-7f3a9c") {
+		t.Errorf("got %+v", found)
 	}
 }

@@ -45,7 +45,7 @@ func (c runCheck) probe(ctx context.Context) health.Outcome {
 	}
 	_ = program.Kill() // mostly nothing is left
 
-	found := health.Outcome{Grade: health.Failing, Detail: out.line(c.redact)}
+	found := health.Outcome{Grade: health.Failing, Detail: c.detail(out.text.String())}
 	switch code := program.ProcessState.ExitCode(); {
 	case out.tooMuch:
 		return failed("output exceeds %d kB", maxOutput>>10)
@@ -75,19 +75,4 @@ func (o *output) Write(p []byte) (int, error) {
 		return 0, errors.New("too much")
 	}
 	return o.text.Write(p)
-}
-
-// line is the first line that says something. Plugins of Nagios put figures behind a
-// bar.
-func (o *output) line(redact func(string) string) string {
-	for line := range strings.Lines(o.text.String()) {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '|' {
-			continue
-		}
-		line, _, _ = strings.Cut(redact(line), "|") // in this order: a secret may contain a bar
-		if line = strings.TrimSpace(line); line != "" {
-			return plaintext.Clean(strings.ToValidUTF8(line, "\ufffd"))
-		}
-	}
-	return ""
 }

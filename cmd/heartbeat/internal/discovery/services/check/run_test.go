@@ -3,6 +3,7 @@
 package check
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,13 +20,21 @@ func sh(script string, timeout time.Duration) Check {
 	return Check{Run: []string{"/bin/sh", "-c", script}, Timeout: timeout}
 }
 
+func numbered(first, last int) (lines string) {
+	for n := first; n <= last; n++ {
+		lines += fmt.Sprintf("%063d\n", n)
+	}
+	return lines
+}
+
 func TestRun(t *testing.T) {
 	for script, want := range map[string]health.Outcome{
 		"exit 0": {Text: "exit 0"},
-		"echo; echo '  DISK OK - 10% | /=10'; echo more": {Text: "exit 0", Detail: "DISK OK - 10%"},
+		"echo; echo '  DISK OK - 10% | /=10'; echo more": {Text: "exit 0", Detail: "DISK OK - 10% | /=10\nmore"},
 		"echo careful >&2; exit 1":                       {Grade: health.Warning, Text: "exit 1", Detail: "careful"},
 		"printf 'a\\033[31mb\\377'; exit 2":              {Grade: health.Failing, Text: "exit 2", Detail: "a\ufffd[31mb\ufffd"},
 		"echo 'token=a|b c'":                             {Text: "exit 0", Detail: "token=[redacted] c"},
+		"seq -f %063g 99; echo end":                      {Text: "exit 0", Detail: numbered(37, 99) + "end"},
 		"exit 77":                                        {Grade: health.Failing, Text: "exit 77"},
 		"kill -9 $$":                                     {Grade: health.Failing, Text: "terminated by signal: killed"},
 		"echo x; sleep 9":                                {Grade: health.Failing, Text: "timed out after 700ms", Detail: "x"},
