@@ -11,10 +11,16 @@ import (
 	"heartbeat/gossip/usertext"
 )
 
+// HasSystemd reports whether systemd is this host's service manager (see sd_booted).
+func HasSystemd() bool {
+	_, err := os.Stat("/run/systemd/system")
+	return err == nil
+}
+
 // Environment returns the HEARTBEAT_ variables that systemd gives the system agent, in the order in which they override
 // each other. It omits those that this user may not read, and is empty on a host without systemd.
 func Environment(ctx context.Context) []string {
-	if _, err := os.Stat("/run/systemd/system"); err != nil {
+	if !HasSystemd() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)

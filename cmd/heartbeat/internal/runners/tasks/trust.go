@@ -1,10 +1,13 @@
 package tasks
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 
 	"heartbeat/cmd/heartbeat/internal/base/safepath"
 	"heartbeat/gossip/usertext"
@@ -25,6 +28,50 @@ func readTrusted(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	return usertext.ReadFile(resolved, maxFileSize)
+}
+
+// checkPrograms refuses a task of root's if another user can replace a program that it names. A missing program is left
+// to the task's command, which reports it.
+func (t *Task) checkPrograms() error {
+	for _, program := range t.programs() {
+		candidates := []string{program}
+		if !strings.Contains(program, "/") {
+			candidates = nil
+			for _, dir := range filepath.SplitList(cmp.Or(t.Getenv("PATH"), taskPath)) {
+				candidates = append(candidates, filepath.Join(dir, program))
+			}
+		}
+		for _, path := range candidates {
+			if !filepath.IsAbs(path) {
+				path = filepath.Join(t.dir, path)
+			}
+			if _, err := exec.LookPath(path); err != nil {
+				continue
+			}
+			if _, _, err := trusted(path); err != nil {
+				return fmt.Errorf("%w, or give the task another user than root", err)
+			}
+			break
+		}
+	}
+	return nil
+}
+
+// programs lists what the task executes without a shell.
+func (t *Task) programs() (names []string) {
+	commands := [][]string{t.operands}
+	switch t.kind {
+	case virtualIP:
+		return nil
+	case template:
+		commands = [][]string{t.operands[1:], strings.Fields(t.flag("validate")), strings.Fields(t.flag("check"))}
+	}
+	for _, command := range commands {
+		if len(command) > 0 {
+			names = append(names, command[0])
+		}
+	}
+	return names
 }
 
 // trusted checks a path from the root down, and returns it without symbolic links. No other user can change anything

@@ -33,7 +33,7 @@ func installedHost(t *testing.T) *readerShell {
 func TestRootActsOnlyForTheSystemAgent(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
-	const refused = "... a process of user nobody listens there, which is not the system agent... `systemctl start heartbeat`... 3"
+	const refused = "... a process of user nobody listens there, which is not the system agent... `heartbeat agent`... 3"
 	for name, c := range map[string]struct{ setup, waiting string }{
 		"as packaged": {"true", "... 127.0.0.1:7980 (a process of user nobody listens there..."},
 		"after init":  {"heartbeat init --bind 127.0.0.1 >init.log", "... unix:/run/heartbeat/heartbeat.sock (no such file..."},
@@ -122,6 +122,10 @@ func TestOtherEndpointsOfAnInstalledHost(t *testing.T) {
 		// Root neither writes nor reads through a link of the agent's user.
 		`cp token before; (as heartbeat ln -s /run/work/token /etc/heartbeat/link); export HEARTBEAT_ADDRESS=127.0.0.1:7981`, "",
 		`echo x | heartbeat render --once - /etc/heartbeat/link || true`, "... another user controls...",
+		`heartbeat render --once /etc/heartbeat/link leak || true`, "... another user controls...",
+		`heartbeat render --once <(echo piped) out >/dev/null && cat out`, "piped",
+		`install -d -m 777 volume; echo mounted >volume/..data; ln -s ..data volume/t; mount --bind -o ro volume volume
+		heartbeat render --once volume/t out >/dev/null && cat out`, "mounted", // as a ConfigMap is
 		`heartbeat doctor --bundle /etc/heartbeat/link >/dev/null || true`, "... another user controls...",
 		`heartbeat sessions watch --remember /etc/heartbeat/link || true`, "... another user controls...",
 		`heartbeat members --token-file /etc/heartbeat/link || true`, "... another user controls...",
@@ -139,4 +143,23 @@ func TestTheMostHooksAllRun(t *testing.T) {
 		heartbeat tasks run --dir tasks --control tasks.sock >tasks.log 2>&1 &`, "",
 		`heartbeat announce deploy $RANDOM >/dev/null; sleep 2; ls ran | wc -l`, "256",
 	)
+}
+
+func TestRootRunsNoProgramOfAnotherUser(t *testing.T) {
+	testtier.System(t)
+	const check = `heartbeat config check 2>&1 | tr -s '\n ' ' ' | grep -o -e 'could choose what the tasks run' -e 'valid: 1 task'`
+	const valid, refused = "valid: 1 task", "could choose what the tasks run"
+	sh := installedHost(t)
+	sh.steps(`install -m 755 /bin/true /run/nobody/own; install -m 777 /bin/true writable; install -m 755 /bin/true safe`, "")
+	for task, want := range map[string]string{
+		`hooks: {h: {command: [/run/work/safe]}}`:                              valid,
+		`hooks: {h: {command: [/run/nobody/own], user: nobody}}`:               valid,
+		`hooks: {h: {command: [/run/nobody/own]}}`:                             refused,
+		`hooks: {h: {command: [own], env: {PATH: "/bin:/run/nobody"}}}`:        refused,
+		`leaders: {l: {command: [./writable], dir: /run/work}}`:                refused,
+		`templates: {t: {file: /run/lb, text: x, check: /run/nobody/own -t}}`:  refused,
+		`templates: {t: {file: /run/lb, text: x, command: [/run/nobody/own]}}`: refused,
+	} {
+		sh.steps(`echo '`+task+`' >/etc/heartbeat/tasks/t.yaml; `+check, want)
+	}
 }
