@@ -3,9 +3,11 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"heartbeat/gossip/internal/base/cause"
 	"heartbeat/gossip/internal/links"
+	"heartbeat/gossip/internal/status"
 	"heartbeat/membership"
 )
 
@@ -21,7 +23,28 @@ func (s *Server) present(ctx context.Context, why *Why, m membership.Member) *Pr
 	}
 	p := &Present{At: found.At.UTC(), Result: string(found.Presence)}
 	p.Finding, p.Advice = wordPresence(why, m, found)
+	if reason := s.addressProblem(ctx, m, found.Presence); reason != "" {
+		p.Finding = fmt.Sprintf("%s does not answer at %v, but has just reported: %s", m.Name, m.Addr, reason)
+		p.Advice = fmt.Sprintf("correct that on %s; `heartbeat doctor` there tests its address", m.Name)
+	}
 	return p
+}
+
+// addressProblemTime is how long `why` waits for the few members to which an unreachable one has sent its notice.
+const addressProblemTime = 400 * time.Millisecond
+
+// addressProblem returns a member's own report that its advertised address does not work, as status shows it. A probe
+// of such an address says nothing about the member's host.
+func (s *Server) addressProblem(ctx context.Context, m membership.Member, found links.Presence) string {
+	reached := found == links.Answers || found == links.AnswersByTCP || found == links.Relayed
+	reporter, err := componentOf[*status.Reporter](s, FeatureStatus)
+	if err != nil || reached || m.State == membership.Left {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, addressProblemTime)
+	defer cancel()
+	problem, _ := reporter.Find(ctx, "member_unreachable", m.Name)
+	return problem.Args["reason"]
 }
 
 // wordPresence says what was found, and what to do. The simulation of whole agents judges each finding.
@@ -51,7 +74,7 @@ func wordPresence(why *Why, m membership.Member, found links.Examination) (findi
 			fmt.Sprintf("check whether the agent there is paused or short of CPU, or another program has port %d", port)
 	case links.Stopped:
 		finding = fmt.Sprintf("the host of %s is up and refuses packets, so its agent is not running", name)
-		advice = "start it there (with systemd: systemctl start heartbeat); if it runs, check the firewall"
+		advice = "start the agent there; if it runs, check the firewall"
 	default:
 		finding = fmt.Sprintf("the host of %s is silent", name)
 		if !found.LastHeard.IsZero() {

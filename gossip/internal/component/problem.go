@@ -39,8 +39,8 @@ type ProblemType struct {
 	RunOn   string // where to run the command; empty: anywhere
 }
 
-// ReadLog is the Command for a problem whose details are in the agent's log.
-const ReadLog = "journalctl -u heartbeat -p warning"
+// ReadLog is the Command for a problem whose details are in the agent's log. It works whatever runs the agent.
+const ReadLog = "heartbeat monitor --recent --level warn"
 
 // ProblemTypes holds all declared codes. It is read-only after initialization.
 // docs/reference/problems.md lists the same codes.

@@ -12,7 +12,7 @@ import (
 var _ = component.DeclareProblems(map[string]component.ProblemType{
 	"clock_skew": {Severity: component.Warning, Subject: "member",
 		Message: "the clock of $member is $offset $direction the cluster's; schedules and displayed times are wrong there",
-		Command: "timedatectl status", RunOn: "$member"},
+		Command: "date -u", RunOn: "$member"},
 })
 
 // maxSkew is far more than a survey takes, which is the error of the comparison.

@@ -176,7 +176,7 @@ func (r *Registry) current(now time.Time) (tasks []task.Task) {
 					t.Failure = "its file is not updated while the task runner is stopped; start heartbeat-tasks"
 				}
 			case t.Kind == task.Runner && !report.Stopped:
-				t.Failure = "the task runner has stopped reporting; see systemctl status heartbeat-tasks"
+				t.Failure = "the task runner has stopped reporting; check that it is running"
 			default:
 				continue
 			}

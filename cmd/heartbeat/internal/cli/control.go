@@ -34,7 +34,7 @@ func callControl(ctx context.Context, c *cli.Command, command, argument string, 
 	case refused:
 		return usagef("%s failed, and nothing has changed:\n%w", command, err)
 	case errors.Is(err, control.ErrUnresponsive):
-		hint = "resume or restart it; see systemctl status heartbeat heartbeat-tasks"
+		hint = "resume or restart it"
 	case errors.Is(err, fs.ErrPermission):
 		return &failure{code: exitUnauthorised, err: err, hint: "run this command as root"}
 	}

@@ -1,7 +1,10 @@
 package cli
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -21,13 +24,35 @@ func (a *app) monitorCmd() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "level", Value: "info", Usage: "only lines of this `LEVEL` and above: " + listedOr(logLevels),
 				Action: func(_ context.Context, _ *cli.Command, v string) error { return oneOf("level", v, logLevels) }},
+			&cli.BoolFlag{Name: "recent", Usage: "print the lines that the agent has in memory, up to 1024, and exit"},
 			formatFlag(formatText, formatJSONL),
 		},
 		Action: a.follow(func(ctx context.Context, c *cli.Command, api *httpapi.Client) error {
 			show := a.logPrinter(c.String("format"))
+			if c.Bool("recent") {
+				return showRecentLog(ctx, api, c.String("level"), show)
+			}
 			return stopped(ctx, api.Logs(ctx, c.String("level"), show))
 		}),
 	}
+}
+
+func showRecentLog(ctx context.Context, api *httpapi.Client, level string, show func(httpapi.LogLine) error) error {
+	text, err := api.RecentLog(ctx)
+	if err != nil {
+		return err
+	}
+	tooLow := logLevels[:slices.Index(logLevels, level)]
+	for line := range bytes.Lines(text) {
+		var fields struct{ Level string }
+		if json.Unmarshal(line, &fields) != nil || slices.Contains(tooLow, fields.Level) {
+			continue
+		}
+		if err := show(httpapi.LogLine{Line: bytes.TrimSpace(line)}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // logPrinter writes log lines as they are, or for people.

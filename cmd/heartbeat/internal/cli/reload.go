@@ -21,7 +21,7 @@ func (a *app) reloadCmd() *cli.Command {
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if c.IsSet(flagControl) {
 				var answer httpapi.ReloadAnswer
-				if err := callControl(ctx, c, agent.ReloadCommand, "", &answer, "restart the agent with systemctl restart heartbeat"); err != nil {
+				if err := callControl(ctx, c, agent.ReloadCommand, "", &answer, "restart the agent"); err != nil {
 					return err
 				}
 				return a.print(reloadText(&answer))

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -61,7 +62,15 @@ func (a *app) ask(f func(ctx context.Context, c *cli.Command, api *httpapi.Clien
 		ctx, cancel := context.WithTimeoutCause(ctx, d,
 			fmt.Errorf("the agent is %w at %s: no response within %v", httpapi.ErrNotReachable, api.Address(), d))
 		defer cancel()
-		return f(ctx, c, api)
+		// A command that waits for other members can outlast the timeout although the agent is well.
+		var responded atomic.Bool
+		defer time.AfterFunc(d/2, func() { responded.Store(api.Health(ctx) == nil) }).Stop()
+		err := f(ctx, c, api)
+		if errors.Is(err, httpapi.ErrNotReachable) && ctx.Err() != nil && responded.Load() {
+			return &failure{code: exitFailed, err: fmt.Errorf("the agent is running, but did not finish the request within %v", d),
+				hint: "it may be waiting for other members, so raise --timeout; a change may still take effect"}
+		}
+		return err
 	})
 }
 

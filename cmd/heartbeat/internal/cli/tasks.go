@@ -12,11 +12,22 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"heartbeat/cmd/heartbeat/internal/cli/systemagent"
 	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip/httpapi"
 )
 
-const startRunner = "start the runner with systemctl enable --now heartbeat-tasks"
+// isUnitRunner reports whether the command addresses the task runner of the systemd unit.
+func isUnitRunner(c *cli.Command) bool {
+	return c.String(flagControl) == tasks.DefaultControl && systemagent.Installed() && systemagent.HasSystemd()
+}
+
+func startRunner(c *cli.Command) string {
+	if isUnitRunner(c) {
+		return "start the runner with systemctl enable --now heartbeat-tasks"
+	}
+	return "start the runner with heartbeat tasks run"
+}
 
 func (a *app) tasksCmd() *cli.Command {
 	control := func() cli.Flag {
@@ -134,7 +145,7 @@ func (a *app) runTasks(ctx context.Context, c *cli.Command) error {
 
 func (a *app) listTasks(ctx context.Context, c *cli.Command) error {
 	var list tasks.Listing
-	if err := callControl(ctx, c, tasks.ListCommand, "", &list, startRunner); err != nil {
+	if err := callControl(ctx, c, tasks.ListCommand, "", &list, startRunner(c)); err != nil {
 		return err
 	}
 	var err error
@@ -148,11 +159,15 @@ func (a *app) listTasks(ctx context.Context, c *cli.Command) error {
 	}
 	var problems []error
 	if len(list.Problems) > 0 {
-		problems = append(problems, errors.New("these declarations were not loaded; fix them, then run systemctl reload heartbeat-tasks:\n"+
+		problems = append(problems, errors.New("these declarations were not loaded; fix them, then run heartbeat tasks reload:\n"+
 			strings.Join(list.Problems, "\n")))
 	}
 	if failing := list.Failing(); len(failing) > 0 {
-		problems = append(problems, errors.New("failing tasks: "+strings.Join(failing, ", ")+"; their output is in journalctl -u heartbeat-tasks"))
+		log := "the runner's log"
+		if isUnitRunner(c) {
+			log = "journalctl -u heartbeat-tasks"
+		}
+		problems = append(problems, errors.New("failing tasks: "+strings.Join(failing, ", ")+"; their output is in "+log))
 	}
 	return errors.Join(append(problems, err)...)
 }
@@ -173,7 +188,7 @@ func (a *app) taskTable(list []tasks.Status) string {
 func (a *app) startJob(ctx context.Context, c *cli.Command) error {
 	name := c.Args().First()
 	var result tasks.RunResult
-	if err := callControl(ctx, c, tasks.StartCommand, name, &result, startRunner); err != nil {
+	if err := callControl(ctx, c, tasks.StartCommand, name, &result, startRunner(c)); err != nil {
 		return err
 	}
 	if result.Error != "" {
@@ -184,7 +199,7 @@ func (a *app) startJob(ctx context.Context, c *cli.Command) error {
 
 func (a *app) changeTasks(ctx context.Context, c *cli.Command, command, name string) error {
 	var changes tasks.Changes
-	if err := callControl(ctx, c, command, name, &changes, startRunner); err != nil {
+	if err := callControl(ctx, c, command, name, &changes, startRunner(c)); err != nil {
 		return err
 	}
 	text := changeLine("stopped", changes.Stopped) + changeLine("restarted", changes.Restarted) +

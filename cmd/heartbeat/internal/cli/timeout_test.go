@@ -2,8 +2,12 @@ package cli
 
 import (
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"heartbeat/gossip/httpapi"
 )
 
 func TestTimeoutOnAHungAgent(t *testing.T) {
@@ -19,5 +23,20 @@ func TestTimeoutOnAHungAgent(t *testing.T) {
 		if r.code != code || !strings.Contains(r.stderr, "it may be paused") {
 			t.Errorf("%s: got exit code %d and %q, want %d and advice for a hung agent", line, r.code, r.stderr, code)
 		}
+	}
+}
+
+// A survey waits for silent members, which can take longer than the timeout.
+func TestTimeoutOnABusyAgent(t *testing.T) {
+	busy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/healthz" {
+			<-r.Context().Done()
+		}
+		httpapi.WriteJSON(w, httpapi.Health{})
+	}))
+	defer busy.Close()
+	r := heartbeat(t, "status --timeout 2s --address "+busy.Listener.Addr().String())
+	if r.code != exitFailed || !strings.Contains(r.stderr, "the agent is running") {
+		t.Errorf("got exit code %d and %q", r.code, r.stderr)
 	}
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -41,23 +42,28 @@ func (a *app) whyCmd() *cli.Command {
 
 // why prints the story at once, and then what a probe finds.
 func (a *app) why(ctx context.Context, c *cli.Command, api *httpapi.Client, name string) error {
-	if format := c.String("format"); format != formatTable {
-		why, err := api.Why(ctx, name)
-		if err != nil {
-			return noSuchMember(ctx, api, name, err)
-		}
-		return a.document(format, why)
-	}
 	why, err := api.Story(ctx, name)
 	if err != nil {
 		return noSuchMember(ctx, api, name, err)
 	}
-	err = a.print(whyText(a.stdout, why))
-	if err != nil || why.Member == nil || why.Member.State == membership.Alive.String() {
-		return err
+	format := c.String("format")
+	if format == formatTable {
+		if err := a.print(whyText(a.stdout, why)); err != nil {
+			return err
+		}
 	}
-	if why, err = api.Why(ctx, name); err != nil {
-		return noSuchMember(ctx, api, name, err)
+	if why.Member != nil && why.Member.State != membership.Alive.String() {
+		switch probed, err := api.Why(ctx, name); {
+		case err == nil:
+			why = probed
+		case errors.Is(ctx.Err(), context.DeadlineExceeded):
+			a.note("--timeout ended before the probe of %s, which takes up to 2s", clean(name))
+		default:
+			return noSuchMember(ctx, api, name, err)
+		}
+	}
+	if format != formatTable {
+		return a.document(format, why)
 	}
 	return a.print(presentText(a.stdout, why.Present))
 }

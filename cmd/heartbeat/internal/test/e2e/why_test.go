@@ -3,18 +3,23 @@
 package e2e
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"heartbeat/cmd/heartbeat/internal/test/testport"
+	"heartbeat/gossip"
 	"heartbeat/simulator/testtier"
 )
 
@@ -42,7 +47,7 @@ func TestWhySaysWhatHasTheAddressNow(t *testing.T) {
 	t.Parallel()
 	agents := startCluster(t, 3)
 	n1, port := agents[0], fmt.Sprint("NETWORK_PORT=", killLast(t, agents).Port())
-	eventually(t, n1.prints("Now:  the host of n3 is up and refuses packets, so its agent is not running\nNext: start it", "why", "n3"))
+	eventually(t, n1.prints("Now:  the host of n3 is up and refuses packets, so its agent is not running\nNext: start the agent", "why", "n3"))
 
 	for _, c := range []struct{ name, setting, want string }{
 		{"n3", "ENCRYPTION_KEYRING=" + keyring(t), "a node with another key"},
@@ -107,4 +112,53 @@ func TestStrangersPacketsAreNotThoseOfADeadMember(t *testing.T) {
 	})
 	eventually(t, n1.sees(2, 1, 0))
 	eventually(t, n1.prints(`another memberlist program, named "p3"`, "why", "n3"))
+}
+
+// The probe of a silent member takes longer than the timeout.
+func TestShortTimeoutDoesNotBlameTheAgent(t *testing.T) {
+	t.Parallel()
+	agents := startCluster(t, 3, "VERDICT_STALL=10m")
+	n1 := agents[0]
+	agents[2].signal(syscall.SIGSTOP)
+	eventually(t, n1.shows("suspect", "members"))
+	for _, format := range []string{"json", "table"} {
+		wantIn(t, n1.succeed("why", "n3", "--timeout", "1s", "-o", format), "n3 has been suspect")
+	}
+}
+
+// userState counts the exchanges that deliver state to a program on plain memberlist.
+type userState struct{ received atomic.Int32 }
+
+func (*userState) NodeMeta(int) []byte             { return nil }
+func (*userState) NotifyMsg([]byte)                {}
+func (*userState) GetBroadcasts(_, _ int) [][]byte { return nil }
+func (*userState) LocalState(bool) []byte          { return nil }
+func (s *userState) MergeRemoteState([]byte, bool) { s.received.Add(1) }
+
+func TestKeyedMemberlistGetsNoForeignState(t *testing.T) {
+	t.Parallel()
+	for _, compress := range []bool{false, true} {
+		path := filepath.Join(t.TempDir(), "keyring.json")
+		if _, err := gossip.CreateKeyring(path, base64.StdEncoding.EncodeToString(plainSeedKey)); err != nil {
+			t.Fatal(err)
+		}
+		seed := newAgent(t, "n1", "ENCRYPTION_KEYRING="+path).start().Advertise
+		var state userState
+		cfg := memberlist.DefaultLANConfig()
+		cfg.Name, cfg.BindAddr, cfg.BindPort = "plain", "127.0.0.1", testport.Reserve(t, "127.0.0.1")
+		cfg.SecretKey, cfg.Delegate, cfg.EnableCompression, cfg.LogOutput = plainSeedKey, &state, compress, io.Discard
+		plain, err := memberlist.Create(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = plain.Shutdown() })
+		for range 3 {
+			if _, err := plain.Join([]string{seed}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if n := state.received.Load(); n > 0 {
+			t.Errorf("with compression %v, %d exchanges delivered the agent's records", compress, n)
+		}
+	}
 }
