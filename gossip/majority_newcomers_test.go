@@ -12,8 +12,8 @@ import (
 func TestMajorityIgnoresNewcomersThatCrashed(t *testing.T) {
 	wantMajority := func(t *testing.T, n *gossip.Node, want bool) {
 		t.Helper()
-		if view := n.View(); view.HasMajority() != want {
-			t.Errorf("HasMajority is %v with %d of %d members alive", !want, view.Count(membership.Alive), view.Len())
+		if view := n.View(); view.Majority().MayAct() != want {
+			t.Errorf("MayAct is %v with %d of %d members alive", !want, view.Count(membership.Alive), view.Len())
 		}
 	}
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
@@ -31,7 +31,7 @@ func TestMajorityIgnoresNewcomersThatCrashed(t *testing.T) {
 		wantMajority(t, r.all[1], true)
 		r.cut(0, 1)
 		time.Sleep(settled)
-		wantMajority(t, r.all[0], false)
+		wantMajority(t, r.all[0], true) // it wins the tie
 		wantMajority(t, r.all[2], false)
 	})
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
@@ -40,30 +40,30 @@ func TestMajorityIgnoresNewcomersThatCrashed(t *testing.T) {
 		time.Sleep(settled)
 		wantMajority(t, r.all[0], false)
 	})
-	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) { // each half forms a stable view of its own
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) { // a tie before any admission
 		r := newRestarts(t, net, 4, 5*time.Second)
 		r.cut(0, 1)
 		for _, wait := range []time.Duration{time.Minute, 11 * time.Minute} {
 			time.Sleep(wait)
-			for _, n := range r.all {
-				wantMajority(t, n, false)
+			for i, n := range r.all {
+				wantMajority(t, n, i < 2)
 			}
 		}
 	})
 }
 
 // force-leave warns unless the node has a majority.
-func TestHalfOfAYoungClusterHasNoMajorityAfterARestart(t *testing.T) {
+func TestLosingHalfOfAYoungClusterHasNoMajorityAfterARestart(t *testing.T) {
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 		r := newRestarts(t, net, 4, 3*time.Second)
 		r.cut(2, 3)
 		time.Sleep(40 * time.Second)
-		r.stop(0)
-		r.run(0)
+		r.stop(2)
+		r.run(2)
 		for _, wait := range []time.Duration{40 * time.Second, time.Minute} {
 			time.Sleep(wait)
-			if view := r.all[0].View(); view.Count(membership.Failed) != 2 || view.HasMajority() {
-				t.Errorf("HasMajority is %v with %d of 4 members failed", view.HasMajority(), view.Count(membership.Failed))
+			if view := r.all[2].View(); view.Count(membership.Failed) != 2 || view.Majority().MayAct() {
+				t.Errorf("MayAct is %v with %d of 4 members failed", view.Majority().MayAct(), view.Count(membership.Failed))
 			}
 		}
 	})
@@ -81,7 +81,7 @@ func TestNewNodeIgnoresNewcomersThatCrashedTogether(t *testing.T) {
 		r.join(0, 1, false)
 		time.Sleep(settled)
 		for _, i := range []int{0, 1, 7} {
-			if !r.all[i].View().HasMajority() {
+			if !r.all[i].View().Majority().MayAct() {
 				t.Errorf("n%d has no majority", i+1)
 			}
 		}

@@ -12,12 +12,12 @@ func TestRestartedHalfYieldsToTheHalfThatItAwaits(t *testing.T) {
 			stable = append(stable, StableHash(name))
 		}
 		core.Step(epoch, Inherited{Stable: stable})
-		if core.View(epoch).LosesTie() {
+		if !core.View(epoch).Majority().MayAct() {
 			t.Error("it loses a tie before it misses anybody")
 		}
 		core.Step(epoch, Awaited{Names: absent, Stable: stable})
-		if got := core.View(epoch).LosesTie(); got != loses {
-			t.Errorf("against %v, LosesTie is %v", absent, got)
+		if got := !core.View(epoch).Majority().MayAct(); got != loses {
+			t.Errorf("against %v, it yields: %v", absent, got)
 		}
 	}
 }

@@ -37,7 +37,9 @@ func (r Readmission) Tag() string { return readmissionNames[r] }
 func (c *Core) noteReturn(r *row, tags map[string]string) (changed bool) {
 	before := r.returning
 	r.returning = Readmission(max(0, slices.Index(readmissionNames, tags[TagReturning])))
-	r.stable = r.stable || before != Readmitted && r.returning == Readmitted
+	if before != Readmitted && r.returning == Readmitted {
+		c.setStable(r, true)
+	}
 	return r.returning != before
 }
 
@@ -129,10 +131,10 @@ func (c *Core) mayReadmit(present, missing []string) bool {
 	if len(missing) == 0 || len(missing) == 1 && !c.anyStopped() {
 		return true
 	}
-	if tied := c.sideAmong(isStable, c.certain); 2*(tied.members-tied.permanent) != tied.of-tied.ofPermanent {
-		return 2*(tied.members-tied.permanent) > tied.of-tied.ofPermanent // as in side.losesTie
-	}
-	return slices.Min(present) < slices.Min(missing)
+	tied := c.sideAmong(isStable, isAlive)
+	here, there := tied.half(slices.Min(present)), tied.rest().half(slices.Min(missing))
+	here.Permanent, there.Permanent = len(permanent), len(missing) // the table may lack some that are missing
+	return here.Beats(there)
 }
 
 func (c *Core) anyStopped() bool {

@@ -572,6 +572,7 @@ func (n *node) execute(e Effect) {
 		n.restore(n.named(e.Subject), e.Life)
 	case Reconcile:
 		n.pushPull(n.named(e.Subject.Name))
+	case Save: // the model has no disk
 	default:
 		n.t.Fatalf("the model cannot execute %T", e)
 	}

@@ -18,7 +18,9 @@ func (p *player) step(in Input) string {
 			p.probes = append(p.probes, probe)
 		}
 	}
-	return formatEffects(effects)
+	others := slices.DeleteFunc(slices.Clone(effects), func(e Effect) bool { _, ok := e.(Save); return ok })
+	p.saves = p.saves || len(others) < len(effects)
+	return formatEffects(others)
 }
 
 // run plays the owner and the peers for a while. Timers fire on time. Every half second, the probes end as the argument

@@ -43,6 +43,9 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //	run +D [probes=silent|answered|refused|deaf|postponed]
 //	    [roll=none|silent|stalled|present upto=N [unmarked=N] [differs] [late]]
 //	covers: whether the round replaces the isolation check; replaces: whether it replaces accusations
+//	inherit names=(NAME, ...) [stopped=(NAME, ...)] [saved|routine]; await names=(NAME, ...) [new=(NAME, ...)]
+//	expected NAME [not]; confirm names=(NAME, ...); readmission [names=(ABSENT, ...) unaware=(NAME, ...)]
+//	majority: whether this side may act, the stable view, and whether the core has asked for a save since the last time
 //	health score=N
 //	tick [+D]
 //	view, journal [NAME], records, wake, ignored, tally
@@ -84,6 +87,7 @@ type player struct {
 	core   *Core
 	now    time.Time
 	probes []Probe // that run has not ended
+	saves  bool    // a Save since the last command majority
 }
 
 func (p *player) playAll(t *testing.T, lines string) string {
@@ -151,6 +155,15 @@ func (p *player) play(t *testing.T, cmd string, list []datadriven.CmdArg) string
 	case "covers":
 		a.done()
 		return fmt.Sprintln("covers", p.core.Pressure().RollCoversAll)
+	case "majority":
+		a.done()
+		return p.majority()
+	case "readmission":
+		return p.readmission(a)
+	case "confirm":
+		names, _ := a.take("names")
+		a.done()
+		return fmt.Sprintln("confirmed", p.core.MajorityWith(names))
 	case "hearsay":
 		a.done()
 		return fmt.Sprintln(slices.Sorted(maps.Keys(p.core.Hearsay())))
@@ -447,6 +460,13 @@ func (a *arguments) input(cmd string, now time.Time) Input {
 		return Outdated{hearsay, contested}
 	case "verified":
 		return Verified{Subject: a.name, Answered: a.flag("answered"), Postponed: a.flag("postponed")}
+	case "inherit":
+		stopped, _ := a.take("stopped")
+		return Inherited{Stable: a.hashes("names"), Stopped: stopped, Saved: a.flag("saved"), Routine: a.flag("routine")}
+	case "await":
+		return a.awaited()
+	case "expected":
+		return Expected{Name: a.name, Back: !a.flag("not")}
 	case "congested":
 		return Congested{a.name == "yes"}
 	case "reached":

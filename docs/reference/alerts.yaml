@@ -37,6 +37,15 @@ groups:
           summary: '{{ $value }} members of {{ $labels.job }} have failed'
           description: 'List them with `heartbeat members --state failed` on any node, then run `heartbeat why NAME`. If a host is gone permanently, run `heartbeat force-leave NAME`.'
 
+      # The agents report it five minutes after the stop.
+      - alert: HeartbeatMemberStopped
+        expr: max by (job, subject) (heartbeat_problem{code="member_stopped"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The agent of {{ $labels.subject }} in {{ $labels.job }} has stopped and has not returned'
+          description: 'Start it. If its host is gone permanently, run `heartbeat force-leave --prune {{ $labels.subject }}`.'
+
       - alert: HeartbeatViewsDiffer
         expr: max by (job) (heartbeat_members{state="alive"}) - min by (job) (heartbeat_members{state="alive"}) > 0
         for: 5m
@@ -249,7 +258,7 @@ groups:
       - alert: HeartbeatOtherProblem
         expr: >-
           max by (job, code) (heartbeat_problem{severity=~"critical|warning",
-          code!~"member_failed|partitioned|address_unreachable|service_down|service_fail_open|check_failing|task_failed",
+          code!~"member_failed|member_stopped|partitioned|address_unreachable|service_down|service_fail_open|check_failing|task_failed",
           code!~"lead_no_leader|lead_no_eligible_host|no_voters|voter_no_quorum|voter_failed|voter_unreachable|voter_state_lost",
           code!~"link_broken|link_degraded|state_lost|service_degraded|service_unknown|task_conflict",
           code!~"lead_failing|lead_flapping|lead_no_standby|lead_standbys_stopped|candidate_silent",

@@ -310,7 +310,8 @@ members:
   # Allowed: 1m to 365d.
   #forget_failed: 72h
 
-  # How long a member that left stays in the view. The entry is informational.
+  # How long a member that left stays in the view. One that was only stopped
+  # stays for members.forget_failed if that is longer.
   # Allowed: 1m to 365d.
   #forget_left: 24h
 

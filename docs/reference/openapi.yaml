@@ -1033,6 +1033,29 @@ paths:
       tags:
       - membership
       x-role: admin
+  /v1/majority:
+    get:
+      operationId: getMajority
+      parameters:
+      - description: With `true`, the node checks a `won` by probes, because its view lags a partition. If too few
+          members answer, the result is `pending`.
+        in: query
+        name: confirm
+        schema:
+          type: string
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Majority'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Say whether this node's side of a partition may act
+      tags:
+      - membership
+      x-role: read
   /v1/measurements:
     get:
       operationId: getMeasurements
@@ -2494,8 +2517,7 @@ components:
           description: The node has left and is about to exit.
           type: boolean
         majority:
-          description: The node reaches most of the members that count. Unlike `connected`, it is false for half
-            of a cluster.
+          description: The `result` of GET /v1/majority is `won`.
           type: boolean
         members:
           allOf:
@@ -3141,6 +3163,25 @@ components:
           format: int64
           minimum: 0
           type: integer
+      type: object
+    Majority:
+      properties:
+        node:
+          description: The responding node.
+          type: string
+        pair:
+          description: The cluster has at most two members, so no side can have a majority without this node.
+          type: boolean
+        reason:
+          description: One of `isolated`, `minority`, `tie`, `readmission`, `suspects` and `unseen`. Absent if the
+            result is `won`.
+          type: string
+        result:
+          description: The side may act (`won`), may not (`lost`), or does not know yet (`pending`).
+          type: string
+      required:
+      - node
+      - result
       type: object
     Measurements:
       properties:
@@ -4486,6 +4527,10 @@ components:
           items:
             type: string
           type: array
+        unconfirmed:
+          description: The node has renewed the sessions, but has no majority, so the other members may have released
+            them.
+          type: boolean
         unknown:
           description: IDs to open again. They are not open on this node, or need a new epoch.
           items:

@@ -225,6 +225,8 @@ var noServices = func() *gossip.Services {
 
 func (n *fakeNode) Setting(key string) (string, error) { return new(gossip.LAN()).Get(key) }
 
+func (n *fakeNode) ConfirmMajority() membership.Majority { return n.View().Majority() }
+
 func (n *fakeNode) Journal(name string) []membership.Entry {
 	all := []membership.Entry{
 		{At: t0, Subject: "n3", Kind: membership.EntryJoined, Incarnation: 3, Via: membership.SourceEngine, Note: "it is new"},

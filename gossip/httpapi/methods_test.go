@@ -10,7 +10,7 @@ import (
 // allowed has the methods of every path.
 var allowed = map[string]string{
 	"/v1/members": "GET, HEAD", "/v1/members/{name}": "GET, HEAD", "/v1/info": "GET, HEAD", "/v1/journal": "GET, HEAD", "/v1/history": "GET, HEAD",
-	"/v1/why/{name}": "GET, HEAD", "/v1/partitions": "GET, HEAD", "/v1/join": "POST", "/v1/leave": "POST", "/v1/reload": "POST", "/v1/force-leave": "POST",
+	"/v1/why/{name}": "GET, HEAD", "/v1/partitions": "GET, HEAD", "/v1/majority": "GET, HEAD", "/v1/join": "POST", "/v1/leave": "POST", "/v1/reload": "POST", "/v1/force-leave": "POST",
 	"/v1/tags": "GET, HEAD, PATCH", "/v1/keys/cluster": "GET, HEAD", "/v1/keys/rotate": "POST",
 	"/v1/keys": "GET, HEAD, POST", "/v1/events": "GET", "/v1/logs": "GET",
 	"/v1/services": "GET, HEAD, POST", "/v1/services/{name}": "GET, HEAD", "/check/{name}": "GET, HEAD", "/v1/services/{name}/remove": "POST", "/v1/services/{name}/beat": "POST",

@@ -53,6 +53,9 @@ type SessionRenewal struct {
 	Unknown []string `json:"unknown"`
 	// Reopen is always empty.
 	Reopen []string `json:"reopen,omitempty"`
+	// Unconfirmed means that the node has no majority. It has renewed the sessions, but another side of a partition may
+	// have released them.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }
 
 // SessionsUnknown is the response to POST /v1/sessions/close.

@@ -18,9 +18,10 @@ import (
 
 const (
 	pkg = "membership"
-	// ruleFiles turn evidence into timeouts, probes and verdicts.
-	ruleFiles = "mass mass_absence outdated probe quorum verdict verdict_timeout"
-	selector  = `package membership
+	// ruleFiles turn evidence into timeouts, probes and verdicts, and count the majority.
+	ruleFiles = "mass mass_absence outdated probe quorum verdict verdict_timeout " +
+		"majority majority_count majority_isolation majority_readmission"
+	selector = `package membership
 import ("os"; "strconv")
 var droppedTerm, _ = strconv.Atoi(os.Getenv("DROPPED_TERM"))`
 )

@@ -61,6 +61,15 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: '{alertname="HeartbeatViewsDiffer"}', value: 1}]
 
+  - name: a host has not returned from a reboot
+    interval: 1m
+    input_series:
+      - {series: 'heartbeat_problem{job="heartbeat", instance="n1", code="member_stopped", severity="warning", subject="n3"}', values: '1+0x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname, subject) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="HeartbeatMemberStopped", subject="n3"}', value: 1}]
+
   - name: two are cut off, one degraded
     interval: 1m
     input_series:

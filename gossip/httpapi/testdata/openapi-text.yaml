@@ -19,6 +19,7 @@ routes:
   GET /v1/why/{name}: Explain a member's state. The node knows its own probes and the reports that it received, but not
     which other witnesses abstained. A name that is neither known nor in the journal gives 404 `no-such-member`.
     The node probes a member that is not alive, which takes up to 2 s.
+  GET /v1/majority: Say whether this node's side of a partition may act.
   GET /v1/partitions: Group members by their view. The node asks each alive or suspect member for its digest, or a
     random sample of 512 in a larger cluster. This takes as long as a probe, or twice that if a member does not respond.
     Digests differ for a second or two after each change. Failed members are not asked, so each side of a partition
@@ -129,6 +130,8 @@ parameters:
   /v1/events since: Resume after this event ID, or start at a time, given in RFC 3339 or as a duration such as `12h`. A
     Last-Event-ID header takes precedence.
   probe: With `false`, the node sends no probe and responds at once, without `present`.
+  confirm: With `true`, the node checks a `won` by probes, because its view lags a partition. If too few members answer,
+    the result is `pending`.
   follow: With `false`, the stream ends after the latest event, with an event of the kind `end`.
   backlog: Start with up to this many recent events. Cannot be combined with `since`.
   beat: Keepalive interval, from `1s` to `15s` (the default). A shorter one detects a hung agent sooner.
@@ -213,7 +216,7 @@ fields:
     uptime_ms: Time since the start.
     seeds: The setting `cluster.seeds`, separated by commas.
     own_seed: All seeds resolved to this node, so it started a new cluster.
-    majority: The node reaches most of the members that count. Unlike `connected`, it is false for half of a cluster.
+    majority: The `result` of GET /v1/majority is `won`.
     ready: As in GET /readyz.
     ready_reason: Why the node is not ready.
     left: The node has left and is about to exit.
@@ -231,6 +234,11 @@ fields:
     left: Members that have left.
   Detector:
     settings: The values in effect of `detector`, `probe.*`, `suspicion.*` and `verdict.*`, as text by key.
+  Majority:
+    node: The responding node.
+    result: The side may act (`won`), may not (`lost`), or does not know yet (`pending`).
+    reason: One of `isolated`, `minority`, `tie`, `readmission`, `suspects` and `unseen`. Absent if the result is `won`.
+    pair: The cluster has at most two members, so no side can have a majority without this node.
   Readmission:
     missing: The members that have failed, or have not been seen since the restart. The member list may lack them.
   Digest:
@@ -767,6 +775,7 @@ fields:
   SessionRenewal:
     unknown: IDs to open again. They are not open on this node, or need a new epoch.
     reopen: Always absent.
+    unconfirmed: The node has renewed the sessions, but has no majority, so the other members may have released them.
   SessionsUnknown:
     unknown: IDs that are not open on this node.
   SessionBatch:

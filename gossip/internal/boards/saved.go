@@ -82,6 +82,9 @@ func (k *Replicator) Save(references map[string][]uint64) []byte {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	saved, posted := k.own.Save()
+	if k.begunForStop && len(saved.Slots) == 0 {
+		posted = false
+	}
 	if !posted {
 		saved = k.recalled.own
 	}

@@ -23,6 +23,7 @@ func Component(h component.Host, kind uint8, now func() time.Duration, unseen fu
 ) component.Component {
 	cfg := Config{Name: h.Name(), Clock: clock.Or(now), Random: rand.Uint64, Logger: h.Logger(), Unseen: unseen}
 	cfg.Declared = declared
+	cfg.MetNobody = func() bool { return metNobody(h.View()) }
 	k := New(&hostNode{Host: h, kind: kind}, cfg)
 	o := &observer{node: hostNode{Host: h, kind: kind}, last: map[string]tenure{}}
 	observing := wait.NewWorker(h.Go, o.step, nil)
@@ -33,6 +34,16 @@ func Component(h component.Host, kind uint8, now func() time.Duration, unseen fu
 			observing.WakeUp()
 		},
 	}
+}
+
+// metNobody reports whether the view has only this node and records from its last run, which have no incarnation.
+func metNobody(view *membership.View) bool {
+	for m := range view.All() {
+		if !m.Local && (m.State == membership.Alive || m.Incarnation > 0) {
+			return false
+		}
+	}
+	return true
 }
 
 // hostNode derives a Node from the Host. Notices is not safe for concurrent use.

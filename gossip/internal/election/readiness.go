@@ -14,6 +14,7 @@ const recovering = 5 * time.Second
 // VoterReady reports whether this node can vote or is known not to be a voter, and otherwise a reason that anyone may
 // read. It asks no other node, so it needs no quorum. A node that knows no voters may be one that has lost its state.
 func (k *Manager) VoterReady() (ready bool, reason string) {
+	alone := k.cfg.MetNobody != nil && k.cfg.MetNobody()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.readBoards()
@@ -29,6 +30,8 @@ func (k *Manager) VoterReady() (ready bool, reason string) {
 		return false, "this node's voter lost its Raft state; heartbeat leads shows how to add it again"
 	case b.voter == nil || b.voter.Owner() == "":
 		return false, "this node's voter has not received the Raft state yet"
+	case alone && len(voters.Members) > 1: // it may have the wrong key, and a rollout must not stop the next voter
+		return false, "this node's voter has met no member since its start"
 	}
 	return true, ""
 }

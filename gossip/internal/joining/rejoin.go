@@ -101,7 +101,14 @@ func (j *Joiner) joinEarlier(ctx context.Context, members []membership.Member) (
 		result, err = j.Retry(attempt, nil, members, func(int, time.Duration, error) { stop() })
 		done <- err
 		if err != nil && !refusedByCluster(err) {
-			j.detector.Go(func(ctx context.Context) { j.retryWhileAlone(ctx, members) })
+			// The network may have been down. The members that run list this node as left, so they do not look for it.
+			j.detector.Go(func(ctx context.Context) {
+				ctx, cancel := context.WithTimeout(ctx, j.cfg.ForgetLeft) // then they have forgotten it
+				defer cancel()
+				s := j.searchFor(nil, members)
+				s.background = true
+				_, _ = j.retry(ctx, s, nil) // the node already runs alone
+			})
 		}
 	})
 	timeout := time.After(j.cfg.ProbeTimeout)
@@ -118,24 +125,6 @@ func (j *Joiner) joinEarlier(ctx context.Context, members []membership.Member) (
 			}
 		case <-ctx.Done():
 			return JoinResult{}, fmt.Errorf("gave up joining: %w", context.Cause(ctx))
-		}
-	}
-}
-
-// retryWhileAlone is for a node whose network was down at its start. The members that run list it as left, so they do
-// not look for it. It gives up when they would have forgotten it.
-func (j *Joiner) retryWhileAlone(ctx context.Context, members []membership.Member) {
-	ctx, cancel := context.WithTimeout(ctx, j.cfg.ForgetLeft)
-	defer cancel()
-	s := j.searchFor(nil, members)
-	defer s.lookups.Close()
-	var err error
-	for attempt := 2; wait.For(ctx, joinWait(attempt, err)); attempt++ {
-		if j.detector.Held() > 1 || j.reseeded.Load() {
-			return
-		}
-		if _, err = j.join(ctx, s.lookups.Begin(ctx), s); endsJoining(ctx, err) {
-			return
 		}
 	}
 }

@@ -19,6 +19,7 @@ const (
 // summaries word the folded finding of a code. Other codes show their first problem and count the rest.
 var summaries = map[string]struct{ message, command string }{
 	"member_failed":  {"%d members have failed or are unreachable: %s", "heartbeat members --state failed"},
+	"member_stopped": {"%d members have stopped and have not returned: %s", "heartbeat members --state left"},
 	"member_missing": {"%d members have not been seen since the restart: %s", ""},
 }
 

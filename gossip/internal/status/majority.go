@@ -12,10 +12,10 @@ import (
 const (
 	// notReadmittedMessage is that of the problem partitioned at a node which may well reach most members.
 	notReadmittedMessage = "no majority at $nodes since a stop, because the missing members may have kept running " +
-		"as the cluster; session releases and events --failed-for are on hold"
+		"as the cluster; session releases and hooks for failures are on hold"
 	// outvotedMessage is that of the problem partitioned at a node which is no minority, as in a tie.
 	outvotedMessage = "no majority at $nodes, because the missing members take precedence if they still run; " +
-		"session releases and the admission of new members are on hold"
+		"session releases, hooks for failures and the admission of new members are on hold"
 	// missingCommand also lists the missing members that are not in the view.
 	missingCommand = "heartbeat force-leave --state failed --dry-run"
 )

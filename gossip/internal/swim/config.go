@@ -72,6 +72,8 @@ type Hooks struct {
 	OnReachability func(membership.Reachability)
 	// OnRoute is called at every change of Member.Via, under the same rules.
 	OnRoute func()
+	// OnSave is called for each membership.Save, under the same rules.
+	OnSave func()
 	// OnProbe gets the outcome of each routine direct ping to a member that is not suspected.
 	OnProbe func(member string, rtt time.Duration, answered bool)
 	// Excluded reports whether the owner keeps a former member out. Healing then neither contacts it nor answers its

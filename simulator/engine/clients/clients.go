@@ -4,6 +4,7 @@ package clients
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -63,7 +64,7 @@ func Open(ctx context.Context, plan *scenario.Plan, node int, api API, running *
 func (s *server) beat(ctx context.Context, api API) error {
 	for ids := range slices.Chunk(s.sessions, beatsAtOnce) {
 		unknown, err := api.BeatSessions(ctx, httpapi.SessionBeats{IDs: ids})
-		if err != nil {
+		if err != nil && !errors.Is(err, httpapi.ErrUnconfirmed) { // the other batches must be renewed too
 			return fmt.Errorf("keep %d sessions: %w", len(ids), err)
 		}
 		for part := range slices.Chunk(unknown, opensAtOnce) {

@@ -90,7 +90,7 @@ func startNamed(t *testing.T, names []string, asked chan<- string) string {
 	for _, name := range names {
 		view.Members = append(view.Members, httpapi.Member{Name: name, Addr: "10.0.0.1:7946", State: "alive"})
 	}
-	agent := fakeAgent{"GET /v1/members": view, "GET /v1/services": sampleServices(),
+	agent := fakeAgent{"GET /v1/members": view, "GET /v1/info": httpapi.Info{Name: "n1", Majority: true}, "GET /v1/services": sampleServices(),
 		"POST /v1/force-leave": httpapi.Problem{Type: httpapi.ProblemNoSuchMember, Title: "no such member", Status: http.StatusNotFound}}
 	for _, name := range names {
 		answer := httpapi.MemberAnswer{Node: "n1", Condition: "connected", At: at, Member: httpapi.Member{Name: name, State: "alive"}}

@@ -25,6 +25,8 @@ func (a *app) eventsCmd() *cli.Command {
 			"(of an announcement), _REASON, _BY, _AT, _ID, _CONDITION, _LOST and _INITIAL. It runs for\n" +
 			"one event at a time, in order, and without a shell. It also waits for new events, unless you\n" +
 			"pass --follow=false; the exit code is then 1 if a run failed.\n\n" +
+			"The program gets a failure only while the agent has a majority, and only if the member is\n" +
+			"still failed. Other events do not wait. Pass --without-majority to a hook that only pages.\n\n" +
 			"  heartbeat events --kind failed --failed-for 10m --run -- ./replace.sh\n\n" +
 			"Leader changes (kind lead) appear in the text output. --run and --format jsonl\n" +
 			"get them only with --kind lead. They set HEARTBEAT_EVENT_LEAD, _TERM, _STATE,\n" +
@@ -40,7 +42,8 @@ func (a *app) eventsCmd() *cli.Command {
 			&cli.StringFlag{Name: "name", Usage: "only events of members whose name matches the `PATTERN`"},
 			&cli.StringSliceFlag{Name: "tag", Usage: "only events of members or service instances with the tag `KEY=PATTERN` (repeatable; all must match)"},
 			&cli.StringFlag{Name: "service", Usage: "only events of the service with this `NAME`"},
-			&cli.DurationFlag{Name: "failed-for", Usage: "report a failure only after it has lasted for this `DURATION` while the node was connected"},
+			&cli.DurationFlag{Name: "failed-for", Usage: "report a failure only after it has lasted for this `DURATION` while the node was connected and had a majority"},
+			&cli.BoolFlag{Name: "without-majority", Usage: "report failures even if the agent has no majority, when the members may be healthy"},
 			formatFlag(formatText, formatJSONL),
 			&cli.BoolFlag{Name: "reconnect", Usage: "resume when the agent restarts, and wait up to " + words.Span(agentWithin) + " for it at the start, instead of exiting with 3"},
 			&cli.BoolFlag{Name: "run", Usage: "run the program after -- for each event, instead of printing it"},

@@ -12,6 +12,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/base/watchdog"
 	"heartbeat/cmd/heartbeat/internal/runners/eventhook"
+	"heartbeat/cmd/heartbeat/internal/runners/tasks"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
 	"heartbeat/membership"
@@ -23,16 +24,16 @@ type following struct {
 	kinds     []string // empty: all
 	service   string   // empty: all
 	members   func(httpapi.Member) bool
-	initial   bool // begin with the current members
-	failedFor time.Duration
-	note      func(text string)  // writes to stderr
-	holding   bool               // the user knows that lasting holds all failures
-	lasting   *eventhook.Lasting // nil: failures are told at once
+	initial   bool                // begin with the current members
+	note      func(text string)   // writes to stderr
+	failures  *eventhook.Failures // nil: failures are reported at once
+	holding   bool                // the user knows that failures are suspended
 	tell      func(context.Context, httpapi.Event) error
 	failed    int // runs of the program that failed
-	now       func() time.Time
-	ahead     time.Duration // the agent's clock before this one's
-	away      time.Time     // until when nothing is asked of an agent that did not answer
+	task      taskMode
+	report    tasks.Report // the latest to the runner
+	position  hookPosition
+	saved     time.Time // when position was last sent to the runner
 	loop      *watchdog.Loop
 	tellLimit time.Duration // the longest that the program can take for an event, with its retries
 }
@@ -42,11 +43,12 @@ func (a *app) readFollowing(c *cli.Command) (*following, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &following{now: a.now, service: c.String("service"), opts: httpapi.EventOptions{Since: c.String("since"), Backlog: c.Int("last"), Name: filter.Name, Reconnect: c.Bool("reconnect")}}
+	f := &following{task: a.task, service: c.String("service"), opts: httpapi.EventOptions{Since: c.String("since"), Backlog: c.Int("last"), Name: filter.Name, Reconnect: c.Bool("reconnect")}}
 	if f.opts.Backlog < 0 || f.opts.Backlog > 0 && f.opts.Since != "" {
 		return nil, usagef("--last takes a positive number and cannot be combined with --since")
 	}
-	f.initial, f.failedFor = c.Bool("initial"), c.Duration("failed-for")
+	f.initial = c.Bool("initial")
+	failedFor, withoutMajority := c.Duration("failed-for"), c.Bool("without-majority")
 	if f.initial && (f.opts.Backlog > 0 || f.opts.Since != "") {
 		return nil, usagef("--initial starts with the current members, so it cannot be combined with --since or --last")
 	}
@@ -54,7 +56,7 @@ func (a *app) readFollowing(c *cli.Command) (*following, error) {
 	if f.opts.Since, isTime, err = readSince(f.opts.Since); err != nil {
 		return nil, err
 	}
-	f.opts.NoFollow = isTime && !c.Bool("run") && !f.opts.Reconnect && f.failedFor == 0
+	f.opts.NoFollow = isTime && !c.Bool("run") && !f.opts.Reconnect && failedFor == 0
 	if c.IsSet("follow") {
 		f.opts.NoFollow = !c.Bool("follow")
 	}
@@ -69,18 +71,19 @@ func (a *app) readFollowing(c *cli.Command) (*following, error) {
 	if f.members, err = (httpapi.Filter{States: filter.States, Tags: filter.Tags}).Matcher(); err != nil {
 		return nil, usagef("%w", err)
 	}
-	if c.IsSet("failed-for") {
-		after := c.Duration("failed-for")
-		if after <= 0 {
-			return nil, usagef("invalid --failed-for %v: it must be positive", after)
-		}
-		f.lasting = eventhook.NewLasting(after)
-	} else {
-		f.opts.States = filter.States // who is back must be known to Lasting, but to nobody else
+	switch {
+	case c.IsSet("failed-for") && failedFor <= 0:
+		return nil, usagef("invalid --failed-for %v: it must be positive", failedFor)
+	case withoutMajority && failedFor == 0 && !c.Bool("run"):
+		return nil, usagef("--without-majority requires --run or --failed-for: printed events never wait for a majority")
+	case failedFor > 0, c.Bool("run") && !withoutMajority:
+		f.failures = &eventhook.Failures{For: failedFor, WithoutMajority: withoutMajority}
+	default:
+		f.opts.States = filter.States // only Failures must hear of the members that return
 	}
 	f.loop = a.task.loops.Loop("events")
 	f.tellLimit = min(c.Duration("limit")+2*time.Minute, 1000*time.Hour) * time.Duration(min(c.Int("retries"), 1000)+1)
-	f.tell, err = a.teller(c, &f.failed)
+	f.tell, err = a.teller(c, f)
 	return f, err
 }
 
@@ -103,7 +106,7 @@ func readSince(text string) (since string, isTime bool, err error) {
 var eventIDPattern = usertext.Pattern(`^\w+-\d+(\.\d+)?$`)
 
 // teller prints events, or runs the program that the command line names.
-func (a *app) teller(c *cli.Command, failed *int) (func(context.Context, httpapi.Event) error, error) {
+func (a *app) teller(c *cli.Command, f *following) (func(context.Context, httpapi.Event) error, error) {
 	if !c.Bool("run") {
 		switch {
 		case c.NArg() > 0:
@@ -131,13 +134,18 @@ func (a *app) teller(c *cli.Command, failed *int) (func(context.Context, httpapi
 		return nil, err
 	}
 	return func(ctx context.Context, ev httpapi.Event) error {
-		if err := command.Run(ctx, eventhook.OfEvent(ev)); err == nil {
-			a.task.report("")
-		} else if ctx.Err() == nil {
+		err := command.Run(ctx, eventhook.OfEvent(ev))
+		switch {
+		case err == nil:
+			f.report.Problem, f.report.Failure = "", ""
+		case ctx.Err() != nil:
+			return ctx.Err() // a declared hook gets the event again
+		default:
 			a.note("%s", clean(err.Error())) // the next event is another matter
-			a.task.report(err.Error())
-			*failed++
+			f.report.Problem, f.report.Failure = err.Error(), "its command failed for the last event"
+			f.failed++
 		}
+		f.task.send(f.report)
 		return nil
 	}, nil
 }
@@ -184,18 +192,10 @@ const maxWaiting = 4096
 
 // run tells the events until ctx or the stream ends.
 func (f *following) run(ctx context.Context, api *httpapi.Client) error {
-	if f.lasting != nil || f.initial {
-		view, err := f.sync(ctx, api)
-		if err == nil && f.initial {
-			err = f.tellInitial(ctx, view)
-		}
-		if err != nil {
-			return err
-		}
-		if f.opts.Since == "" && f.opts.Backlog == 0 {
-			f.opts.Since = view.EventID
-		}
+	if err := f.begin(ctx, api); err != nil {
+		return err
 	}
+	defer f.save()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	events, ended := make(chan httpapi.Event, maxWaiting), make(chan error, 1)
@@ -210,120 +210,119 @@ func (f *following) run(ctx context.Context, api *httpapi.Client) error {
 			}
 		})
 	}()
-	for idle := time.Tick(idleBeat); ; {
+	for idle, review := time.Tick(idleBeat), time.Tick(reviewEvery); ; {
 		f.loop.Renew(requestTime)
-		f.noteHolding(ctx, api)
+		var err error
+		var due <-chan time.Time
+		if f.waits() {
+			due = review
+		}
 		select {
 		case <-idle:
+			f.saveRoutinely()
+		case <-due:
+			err = f.review(ctx, api)
 		case ev, more := <-events:
 			if !more {
-				if err := <-ended; err != nil || f.failed == 0 {
-					return err
-				}
-				return fmt.Errorf("the program failed for %d of the events", f.failed)
+				return cmp.Or(<-ended, f.outcome())
 			}
-			if err := f.take(ctx, api, ev); err != nil {
-				return err
-			}
-		case <-f.nextDue():
-			if err := f.tellLasting(ctx, api); err != nil {
-				return err
-			}
+			err = f.take(ctx, api, ev)
 		}
-	}
-}
-
-// noteHolding says once that --failed-for reports nothing while the agent is not connected, and once when that ends.
-func (f *following) noteHolding(ctx context.Context, api *httpapi.Client) {
-	if f.lasting == nil || f.holding == f.lasting.Suspended() {
-		return
-	}
-	if f.holding {
-		f.holding = false
-		f.note("the agent is connected again, and --failed-for counts from now")
-		return
-	}
-	f.holding = true
-	cause := ""
-	if info, err := api.Info(ctx); err == nil {
-		cause = conditionNote(info, info.Name, info.Condition)
-	}
-	f.note("--failed-for is holding failure events: " + cmp.Or(cause, "the agent is degraded or has no majority"))
-}
-
-func (f *following) take(ctx context.Context, api *httpapi.Client, ev httpapi.Event) error {
-	if f.lasting != nil {
-		if ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset {
-			_, _ = f.sync(ctx, api) // an agent that is away again is noticed by the stream
-		}
-		var now bool
-		if ev, now = f.lasting.Take(ev); !now {
-			return nil
-		}
-	}
-	return f.pass(ctx, ev)
-}
-
-// pass tells an event that the filters let through. Notices and changes of the node's own condition pass all but --kind.
-func (f *following) pass(ctx context.Context, ev httpapi.Event) error {
-	passes := len(f.kinds) == 0 || slices.Contains(f.kinds, ev.Kind)
-	switch {
-	case (ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset) && !passes:
-		f.note(ev.Reason)
-	case ev.Member != nil:
-		passes = passes && f.service == "" && f.members(*ev.Member)
-	case ev.Service != nil:
-		passes = passes && (f.service == "" || f.service == ev.Service.Name) && f.members(httpapi.Member{Name: ev.Service.Node, Tags: ev.Service.Tags})
-	case ev.Node != "":
-		passes = passes && f.service == "" && f.members(httpapi.Member{Name: ev.Node})
-	case ev.Announcement != nil:
-		passes = passes && f.service == "" && f.members(httpapi.Member{Name: ev.Announcement.Node})
-	}
-	if !passes {
-		return nil
-	}
-	f.loop.Renew(f.tellLimit)
-	return f.tell(ctx, ev)
-}
-
-// tellLasting tells the failures that have lasted long enough. The node is asked once more before: this process may have been away from it, or behind.
-func (f *following) tellLasting(ctx context.Context, api *httpapi.Client) error {
-	view, err := f.sync(ctx, api)
-	if err != nil {
-		f.away = f.now().Add(askAgain)
-		return nil // as above
-	}
-	for _, ev := range f.lasting.Due(view.At) {
-		if err := f.pass(ctx, ev); err != nil {
+		if err != nil {
 			return err
 		}
+	}
+}
+
+// begin chooses where the stream starts, and reports the initial events.
+func (f *following) begin(ctx context.Context, api *httpapi.Client) error {
+	if f.failures == nil && !f.initial && f.task.saveState == nil {
+		return nil
+	}
+	view, err := api.Members(ctx, httpapi.Filter{Name: f.opts.Name})
+	if err != nil {
+		return err
+	}
+	if !f.initial && f.resume(view.At) { // initial events replace those that were missed
+		return nil
+	}
+	f.position = hookPosition{Event: view.EventID, At: view.At}
+	if f.opts.Since == "" && f.opts.Backlog == 0 {
+		f.opts.Since = view.EventID
+	}
+	f.save()
+	if f.failures != nil && f.failures.For > 0 {
+		f.failures.CountsFrom = view.At
+		f.failures.Adopt(view, view.At.Add(-f.failures.For))
+	}
+	if f.initial {
+		if err := f.tellInitial(ctx, api, view); err != nil {
+			return err
+		}
+	}
+	return f.review(ctx, api)
+}
+
+// outcome is the result of a stream that has ended by itself.
+func (f *following) outcome() error {
+	if f.failed > 0 {
+		return fmt.Errorf("the program failed for %d of the events", f.failed)
+	}
+	if held := f.heldNames(); len(held) > 0 && f.failures.For == 0 {
+		return fmt.Errorf("the program did not run for the failure of %s, because the agent has no confirmed majority; "+
+			"see --without-majority", clean(listed(held)))
 	}
 	return nil
 }
 
-// askAgain is how long failures that are due wait for an agent that is away.
-const askAgain = 5 * time.Second
-
-func (f *following) sync(ctx context.Context, api *httpapi.Client) (*httpapi.Members, error) {
-	view, err := api.Members(ctx, httpapi.Filter{Name: f.opts.Name})
-	if err != nil {
-		return nil, err
+func (f *following) take(ctx context.Context, api *httpapi.Client, ev httpapi.Event) error {
+	gap := ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset
+	failure := ev.Kind == membership.ChangeFailed.String()
+	if f.failures == nil || f.failures.Take(ev) {
+		if err := f.pass(ctx, ev); err != nil {
+			return err
+		}
 	}
-	f.ahead = view.At.Sub(f.now())
-	if f.lasting != nil {
-		f.lasting.Sync(view)
+	if gap {
+		f.adoptMissed(ctx, api)
+	} else {
+		f.position.At = ev.At
 	}
-	return view, nil
+	f.position.Event = cmp.Or(ev.ID, f.position.Event)
+	if f.matches(ev) {
+		f.save()
+	}
+	if failure || gap || ev.Kind == membership.ChangeCondition.String() { // before the next event, to keep the order
+		return f.review(ctx, api)
+	}
+	return nil
 }
 
-// nextDue is a timer for the next failure that may have lasted long enough.
-func (f *following) nextDue() <-chan time.Time {
-	if f.lasting == nil {
-		return nil
+// pass reports an event that the filters let through.
+func (f *following) pass(ctx context.Context, ev httpapi.Event) error {
+	if f.matches(ev) {
+		f.loop.Renew(f.tellLimit)
+		return f.tell(ctx, ev)
 	}
-	next := f.lasting.Next()
-	if next.IsZero() {
-		return nil
+	if ev.Kind == httpapi.EventLost || ev.Kind == httpapi.EventReset {
+		f.note(ev.Reason)
 	}
-	return time.After(max(next.Sub(f.now().Add(f.ahead)), f.away.Sub(f.now())))
+	return nil
+}
+
+// matches applies the filters. Notices and changes of the node's own condition pass all but --kind.
+func (f *following) matches(ev httpapi.Event) bool {
+	switch {
+	case len(f.kinds) > 0 && !slices.Contains(f.kinds, ev.Kind):
+		return false
+	case ev.Member != nil:
+		return f.service == "" && f.members(*ev.Member)
+	case ev.Service != nil:
+		return (f.service == "" || f.service == ev.Service.Name) && f.members(httpapi.Member{Name: ev.Service.Node, Tags: ev.Service.Tags})
+	case ev.Node != "":
+		return f.service == "" && f.members(httpapi.Member{Name: ev.Node})
+	case ev.Announcement != nil:
+		return f.service == "" && f.members(httpapi.Member{Name: ev.Announcement.Node})
+	}
+	return true
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 
+	"heartbeat/cmd/heartbeat/internal/runners/eventhook"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/membership"
 )
@@ -14,19 +15,26 @@ var kindOfState = map[string]membership.ChangeKind{
 }
 
 // tellInitial reports each member as the event that led to its state, so that a hook needs no second code path.
-// Failures younger than --failed-for are left to f.lasting.
-func (f *following) tellInitial(ctx context.Context, view *httpapi.Members) error {
+// Failures wait like any others.
+func (f *following) tellInitial(ctx context.Context, api *httpapi.Client, view *httpapi.Members) error {
 	for _, m := range view.Members {
 		kind, known := kindOfState[m.State]
-		tooEarly := view.At.Sub(m.Since) < f.failedFor || view.Condition != membership.Connected.String()
-		if !known || kind == membership.ChangeFailed && f.failedFor > 0 && tooEarly {
+		if !known {
 			continue
 		}
 		ev := httpapi.Event{
 			ID: view.EventID, Kind: kind.String(), At: m.Since, Member: &m, Condition: view.Condition,
 			Reason: "its state when watching began", Fields: map[string]string{"initial": "true"},
 		}
-		if err := f.pass(ctx, ev); err != nil {
+		var err error
+		switch {
+		case kind != membership.ChangeFailed, f.failures == nil:
+			err = f.pass(ctx, ev)
+		case f.failures.For == 0, view.At.Sub(m.Since) >= f.failures.For: // a younger one has been adopted
+			f.failures.Hold(eventhook.Failure{Event: ev, Ripe: true})
+			err = f.review(ctx, api)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -47,6 +47,8 @@ func (a *app) tasksCmd() *cli.Command {
 				Description: "SIGHUP reloads them. The tasks inherit the flags that select the agent.",
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "dir", Value: tasks.DefaultDir, Usage: "`DIRECTORY` of the task files"}, control(),
+					&cli.StringFlag{Name: "state-dir", Usage: "`DIRECTORY` in which hooks save their position",
+						DefaultText: tasks.DefaultStateDir + ", or PATH.state with --control PATH"},
 					&cli.DurationFlag{Name: "watchdog", Sources: cli.EnvVars("HEARTBEAT_TASKS_WATCHDOG"), DefaultText: "off",
 						Usage: "ask systemd to restart the runner if it hangs for this `DURATION`, unless the unit sets WatchdogSec"},
 				},
@@ -126,6 +128,7 @@ func (a *app) runTasks(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	api.Close()
+	o.StateDir = cmp.Or(c.String("state-dir"), tasks.StateDir(c.String(flagControl)))
 	o.AgentFlags = func() (flags []string) {
 		if c.IsSet(flagAddress) {
 			flags = append(flags, "--"+flagAddress+"="+addresses(c)[0])

@@ -18,21 +18,14 @@ type taskMode struct {
 	byRunner  bool
 	reports   func(tasks.Report) // nil: nobody listens
 	loops     *watchdog.Watchdog // the task's heartbeats depend on these; nil: it sends none
+	state     []byte             // that the task's last process has saved
+	saveState func([]byte)       // nil: nobody stores it
 }
 
 func (m taskMode) send(r tasks.Report) {
 	if m.reports != nil {
 		m.reports(r)
 	}
-}
-
-// report says that a hook's program has failed, or with "" that it has succeeded.
-func (m taskMode) report(problem string) {
-	r := tasks.Report{Problem: problem}
-	if problem != "" {
-		r.Failure = "its command failed for the last event"
-	}
-	m.send(r)
 }
 
 // declare makes a long-running command known to the cluster, unless the runner does that.
@@ -56,6 +49,7 @@ func (a *app) taskExecCmd() *cli.Command {
 				beating, stop := context.WithCancel(context.WithoutCancel(ctx)) // heartbeats go on during the grace
 				defer stop()
 				inner.task.reports = tasks.SendHeartbeats(beating, inner.task.loops, tasks.OpenReports())
+				inner.task.state, inner.task.saveState = tasks.OpenState(a.stdin)
 			}
 			return inner.run(ctx, c.Args().Slice())
 		},

@@ -1,5 +1,5 @@
-// Package eventhook runs a user's program for each event of a node. It can delay failure events until the failure has
-// lasted for a while.
+// Package eventhook runs a user's program for each event of a node. It holds failure events until the node may act on
+// them.
 package eventhook
 
 import (

@@ -111,6 +111,9 @@ func Run(quit context.Context, o *Options, d Daemon) error {
 		r.log.Error().Strs("problems", r.problems).Msg("some tasks were not loaded: fix their files, then reload")
 	}
 	r.apply(ctx, declared, wallClock().Add(-catchUp))
+	if err == nil { // a hook whose file is invalid resumes once that is fixed
+		o.dropStates(r.hasHook)
+	}
 
 	var work sync.WaitGroup
 	work.Go(func() {
@@ -205,10 +208,16 @@ func (r *runner) reload(ctx context.Context) (Changes, error) {
 		return Changes{}, err
 	}
 	changes := r.apply(ctx, declared, requested)
+	r.opts.dropStates(r.hasHook)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.problems = nil
 	return changes, nil
+}
+
+func (r *runner) hasHook(name string) bool {
+	s := r.tasks[name]
+	return s != nil && s.task().kind == hook
 }
 
 func (r *runner) runs(t *Task) bool {

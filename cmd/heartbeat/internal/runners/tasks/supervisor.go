@@ -22,7 +22,7 @@ import (
 const (
 	Running   = "running"   // its process is up; it may be a standby for its lead
 	Scheduled = "scheduled" // a job between runs
-	Waiting   = "waiting"   // it is no candidate for its lead, because a requirement is not met
+	Waiting   = "waiting"   // it is no candidate for its lead, or it is a hook that holds failures
 	Warning   = "warning"   // it has just failed, for the first time
 	Failing   = "failing"
 )
@@ -67,6 +67,7 @@ type history struct {
 	tail     [2]string // the last lines of output; lead run adds a line after its command's error
 	report   Report    // the latest of the current process
 	cause    string    // failure without any output
+	unsaved  string    // why the state of a hook is not stored
 
 	// Only jobs have these.
 	due       time.Time // the earliest scheduled time for which no run is known
@@ -113,6 +114,8 @@ func (h *history) state(isJob bool, now time.Time) (state, problem string) {
 		return Warning, h.failure
 	case h.reported != "":
 		return Warning, h.reported
+	case h.unsaved != "":
+		return Warning, h.unsaved
 	case h.report.Blocked != "":
 		return Waiting, h.report.Blocked
 	case isJob && !up:
@@ -281,7 +284,7 @@ func (s *supervisor) finishRun(due time.Time, err error) {
 // runOnce runs one process. Its error includes the last lines of output, which usually say why.
 func (s *supervisor) runOnce(ctx context.Context, t *Task, due time.Time) error {
 	s.update(func(h *history) { h.started, h.tail = time.Now(), [2]string{} })
-	err := s.opts.run(ctx, t, due, s.print, s.report)
+	err := s.opts.run(ctx, t, due, s.print, s.report, s.stored)
 	s.update(func(h *history) {
 		h.note(Report{}, time.Now())
 		if h.cause = "exit status 0"; err != nil {
@@ -310,5 +313,19 @@ func (s *supervisor) report(r Report) {
 	})
 	if news {
 		s.log.Warn().Str("problem", r.Problem).Msg("the task has a problem")
+	}
+}
+
+func (s *supervisor) stored(err error) {
+	unsaved, news := "", false
+	if err != nil {
+		unsaved = "cannot save its position, so a restart would miss or repeat events: " + err.Error()
+	}
+	s.update(func(h *history) {
+		news = err != nil && h.unsaved == ""
+		h.unsaved = unsaved
+	})
+	if news {
+		s.log.Warn().Str("problem", unsaved).Msg("the task has a problem")
 	}
 }

@@ -3,12 +3,13 @@
 package tasks
 
 import (
+	"io"
 	"os"
 	"syscall"
 )
 
-// OpenReports is called by a task's process. The programs that it starts do not inherit the pipe.
-func OpenReports() func(Report) {
-	syscall.CloseOnExec(reportFD)
-	return reportTo(os.NewFile(reportFD, "reports"))
+// inherited opens a pipe from the runner. The programs that the task starts do not inherit it.
+func inherited(fd int) io.Writer {
+	syscall.CloseOnExec(fd)
+	return os.NewFile(uintptr(fd), "runner")
 }

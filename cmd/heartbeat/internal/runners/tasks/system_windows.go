@@ -2,5 +2,4 @@ package tasks
 
 import "io"
 
-// OpenReports is called by a task's process.
-func OpenReports() func(Report) { return reportTo(io.Discard) }
+func inherited(int) io.Writer { return io.Discard }

@@ -39,7 +39,7 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	}
 	post := func(path, body string) { api.call(n1, "POST "+path, body, 200) }
 	lists := []string{"/v1/members", "/v1/members?state=failed", "/v1/members/n1", "/v1/info", "/v1/journal",
-		"/v1/history", "/v1/why/n3", "/v1/partitions", "/v1/tags", "/v1/keys", "/v1/services", "/v1/announcements",
+		"/v1/history", "/v1/why/n3", "/v1/partitions", "/v1/majority?confirm=true", "/v1/tags", "/v1/keys", "/v1/services", "/v1/announcements",
 		"/v1/status", "/v1/leads", "/v1/sessions", "/healthz", "/readyz", "/metrics", "/v1/links", "/v1/measurements"}
 	get(lists...)
 	get("/v1/checks", "/v1/detector", "/v1/debug/log", "/v1/debug/goroutine", "/v1/debug/heap")

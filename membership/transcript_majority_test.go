@@ -1,0 +1,71 @@
+package membership
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// majority prints the answer, and the members that count. The names are n1 to n9.
+func (p *player) majority() string {
+	m := p.core.View(p.now).Majority()
+	words := []string{string(m.Result), string(m.Reason)}
+	if m.Pair {
+		words = append(words, "pair")
+	}
+	if !m.Unopposed() {
+		words = append(words, "opposed")
+	}
+	names := func(hashes []uint32) (names []string) {
+		for i := 1; i <= 9; i++ {
+			for _, hash := range hashes {
+				if name := fmt.Sprint("n", i); hash == StableHash(name) {
+					names = append(names, name)
+				}
+			}
+		}
+		return names
+	}
+	stable := names(p.core.Stable())
+	words = append(words, fmt.Sprint("stable=", stable))
+	if shared := names(p.core.SharedView()); !slices.Equal(shared, stable) {
+		words = append(words, fmt.Sprint("shared=", shared))
+	}
+	if newcomers := p.core.Newcomers(); newcomers != nil {
+		words = append(words, fmt.Sprint("newcomers=", newcomers))
+	}
+	if p.core.Outvoted() {
+		words = append(words, "outvoted")
+	}
+	if p.saves {
+		words = append(words, "save")
+	}
+	p.saves = false
+	return strings.Join(strings.Fields(strings.Join(words, " ")), " ") + "\n"
+}
+
+func (p *player) readmission(a *arguments) string {
+	absent := a.awaited()
+	unaware, _ := a.take("unaware")
+	a.done()
+	returning := slices.DeleteFunc([]string{"n1", "n2", "n3", "n4", "n5"}, func(name string) bool {
+		return !p.core.AwaitsReadmission(name)
+	})
+	return fmt.Sprintln("earned", cmp.Or(p.core.Readmission(absent, unaware).Tag(), "readmitted"), "returning", returning)
+}
+
+func (a *arguments) hashes(key string) (hashes []uint32) {
+	names, _ := a.take(key)
+	for _, name := range names {
+		hashes = append(hashes, StableHash(name))
+	}
+	return hashes
+}
+
+// awaited takes absent members that counted in the last run, and new ones that did not.
+func (a *arguments) awaited() Awaited {
+	names := a.values["names"]
+	uncounted, _ := a.take("new")
+	return Awaited{Names: slices.Concat(names, uncounted), Stable: a.hashes("names")}
+}
