@@ -24,7 +24,7 @@ import (
 // The other nodes keep the member failed until it answers, raises its incarnation or restarts. If a peer's list has
 // another process of the member, they cannot tell whether it is newer, so they probe it first. A node that is congested
 // or out of budget accepts the process. A new process raises its incarnation above the one in its seed's record, so an
-// old leave does not apply to it.
+// old leave does not apply to it. A refutation can be outdated too: see swim/revival.go.
 
 // unverifiedFor is how long a member stays unverified at most, in probe intervals.
 const unverifiedFor = 15

@@ -43,9 +43,7 @@ func TestMemberReturnsFromASplitWithItsCurrentTags(t *testing.T) {
 }
 
 // awaitReplica waits until the node lists n14 with its new tags. A short split may end before the node has failed it.
-// If memberlist still holds the failed member, its alive message causes a join and an update at the same instant.
 func awaitReplica(ctx context.Context, t *testing.T, node *gossip.Node, short bool) {
-	var stale membership.Change
 	w := node.Watch(0)
 	for ev, err := w.Next(ctx); err == nil; ev, err = w.Next(ctx) {
 		switch m := ev.Change.Member; {
@@ -54,12 +52,9 @@ func awaitReplica(ctx context.Context, t *testing.T, node *gossip.Node, short bo
 			if !short && ev.Change.Kind != membership.ChangeJoined {
 				t.Errorf("the new tags came with %v, and not with the return of n14", ev.Change.Kind)
 			}
-			if !stale.At.IsZero() && ev.Change.At.After(stale.At) {
-				t.Errorf("n14 had its old tags for %v: %s", ev.Change.At.Sub(stale.At), stale.Reason)
-			}
 			return
 		case ev.Change.Kind == membership.ChangeJoined:
-			stale = ev.Change
+			t.Errorf("n14 has returned with its old tags: %s", ev.Change.Reason)
 		}
 	}
 	t.Error("n14 has not returned with its new tags")

@@ -18,6 +18,15 @@ type refutation struct {
 	message     []byte
 }
 
+// EntryOf returns the member of an alive message, as memberlist passes it to its delegates.
+func EntryOf(s wire.Seen) *memberlist.Node {
+	v := s.Versions
+	return &memberlist.Node{
+		Name: s.Node, Addr: s.Addr.Addr().AsSlice(), Port: s.Addr.Port(), Meta: s.Meta,
+		PMin: v[0], PMax: v[1], PCur: v[2], DMin: v[3], DMax: v[4], DCur: v[5],
+	}
+}
+
 // KeepRefutation keeps an alive message that Alive has accepted, unless it is a member's first.
 func (b *PeerTable) KeepRefutation(s wire.Seen) {
 	b.mu.Lock()
@@ -27,11 +36,7 @@ func (b *PeerTable) KeepRefutation(s wire.Seen) {
 		return
 	}
 	if t := e.edit(); t.latest == nil || t.latest.incarnation != s.Incarnation {
-		v := s.Versions
-		message, err := EncodeAlive(&memberlist.Node{
-			Name: s.Node, Addr: s.Addr.Addr().AsSlice(), Port: s.Addr.Port(), Meta: s.Meta,
-			PMin: v[0], PMax: v[1], PCur: v[2], DMin: v[3], DMax: v[4], DCur: v[5],
-		}, s.Incarnation)
+		message, err := EncodeAlive(EntryOf(s), s.Incarnation)
 		if err == nil {
 			t.latest = &refutation{s.Incarnation, stampOf(time.Now()), message}
 		}
