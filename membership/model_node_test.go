@@ -292,7 +292,7 @@ func (n *node) accusedBy(from, subject *node, inc uint32) {
 func (n *node) pushPull(o *node) {
 	push := func(from, to *node, then func()) {
 		peers, records := from.peers, from.core.Records(epoch.Add(n.now))
-		stable := from.core.Stable()
+		stable, shared := from.core.Stable(), from.core.SharedView()
 		from.send(to, "member list", func() {
 			for _, m := range peers {
 				if m.state == Suspect || m.state == Failed {
@@ -314,7 +314,8 @@ func (n *node) pushPull(o *node) {
 				}
 			}
 			if to.core.now < time.Minute {
-				to.step(Inherited{Stable: stable})
+				joins := to.core.now < time.Second || to.core.Returning()
+				to.step(Inherited{Stable: shared, Routine: !joins})
 			}
 			then()
 		})
