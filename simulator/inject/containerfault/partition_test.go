@@ -3,11 +3,13 @@
 package containerfault
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"heartbeat/simulator/inject/docker"
 	"heartbeat/simulator/inject/kernelfault"
 )
 
@@ -23,10 +26,16 @@ type fakeEngine struct {
 	failAt string
 	// report is what each helper prints once it has faults.
 	report string
+	// info and version are the bodies of those routes, if they are set.
+	info, version string
+	// inPod makes it refuse a helper that refers to another container, as Podman does.
+	inPod bool
 
 	mu      sync.Mutex
 	helpers map[string]bool
 	streams map[string]net.Conn // by helper
+	created []docker.HostConfig
+	peers   []netip.Addr // of the last faults
 	applied int
 	swept   int
 	crashed bool // the container looping
@@ -37,6 +46,10 @@ func (e *fakeEngine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, `{"ApiVersion":"1.52","MinAPIVersion":"1.44"}`)
 		return
 	}
+	if body, found := map[string]string{"/v1.44/info": e.info, "/v1.44/version": e.version}[r.URL.Path]; found {
+		fmt.Fprint(w, cmp.Or(body, "{}"))
+		return
+	}
 	name, action, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v1.44/containers/"), "/")
 	if action == "attach" {
 		e.attach(w, name)
@@ -45,7 +58,7 @@ func (e *fakeEngine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	const running = `"State":{"Running":true}`
-	const bridged = running + `,"NetworkSettings":{"Networks":{"n":{"IPAddress":"192.0.2.9"}}}`
+	const bridged = running + `,"NetworkSettings":{"Networks":{"n":{"IPAddress":"192.0.2.9"}},"SandboxKey":"/run/netns/n"}`
 	container := map[string]string{
 		"looping": bridged, "a": bridged, "b": bridged, "db": bridged + `,"Name":"/unrelated"`, "stopped": `"State":{}`, "offline": running,
 		"onhost": running + `,"NetworkSettings":{"Networks":{"host":{}}}`,
@@ -54,10 +67,18 @@ func (e *fakeEngine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case name == "json":
 		// As from podman-compose, without the oneoff label.
-		const web = `{"Labels":{"com.docker.compose.container-number":"1",` +
+		const web = `{"NetworkSettings":{"Networks":{"n":{"Gateway":"192.0.2.254"}}},` +
+			`"Labels":{"com.docker.compose.container-number":"1",` +
 			`"com.docker.compose.service":"web","com.docker.compose.project":%q}}`
 		fmt.Fprintf(w, "["+web+","+web+"]", "shop", "blog")
 	case name == "create":
+		var request struct{ HostConfig docker.HostConfig }
+		_ = json.NewDecoder(r.Body).Decode(&request)
+		if e.inPod && strings.HasPrefix(request.HostConfig.NetworkMode, "container:") {
+			http.Error(w, `{"message":"container h depends on container a which is in a pod"}`, http.StatusInternalServerError)
+			return
+		}
+		e.created = append(e.created, request.HostConfig)
 		e.helpers[r.FormValue("name")] = true
 		fmt.Fprintf(w, `{"Id":%q}`, r.FormValue("name"))
 	case action == "start" && e.failAt == "start" && strings.HasSuffix(name, "-2"):
@@ -96,6 +117,7 @@ func (e *fakeEngine) attach(w http.ResponseWriter, name string) {
 			e.swept++
 		} else if o.Step == stepApply {
 			e.applied++
+			e.peers = o.Peers
 			reply = e.report + reply
 		}
 		e.mu.Unlock()

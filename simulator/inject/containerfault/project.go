@@ -162,33 +162,58 @@ func hasFile(paths []string, path string) bool {
 func (c projectChoice) checkContainer(name string, container docker.Container) error {
 	project := docker.ProjectOf(container.Config.Labels)
 	if project != "" && c.foreign(container.Config.Labels) && c.compose.services[name] {
-		return c.foreignError(name, project)
+		return c.foreignError(name, append(c.projectsWith(name).foreign, project))
 	}
 	return nil
 }
 
-// explainMissing returns an error if the name is a service of a project that did not count.
-func (c projectChoice) explainMissing(name string) (err error) {
+// candidates are the projects that have a service.
+type candidates struct {
+	running, stopped []string // that could be meant
+	foreign          []string // running ones of other directories
+}
+
+func (c projectChoice) projectsWith(service string) (found candidates) {
 	for _, s := range c.services {
 		project := s.Labels[docker.ProjectLabel]
 		switch foreign := c.foreign(s.Labels); {
-		case s.Labels[docker.ServiceLabel] != name:
-		case !foreign && !c.runs(project):
-			return fmt.Errorf("cannot partition %s: the Compose project %s is not running: start it", name, project)
-		case foreign && c.runs(project):
-			err = c.foreignError(name, project)
+		case s.Labels[docker.ServiceLabel] != service:
+		case !foreign && c.runs(project):
+			found.running = append(found.running, project)
+		case !foreign:
+			found.stopped = append(found.stopped, project)
 		case c.runs(project):
-			err = fmt.Errorf("%s is a service of another Compose project: pass --project %s to use that", name, project)
+			found.foreign = append(found.foreign, project)
 		}
 	}
-	return err
+	return found
 }
 
-func (c projectChoice) foreignError(name, project string) error {
+// explainMissing returns an error if the name is a service of a project that did not count.
+func (c projectChoice) explainMissing(name string) error {
+	switch found := c.projectsWith(name); {
+	case len(found.running) > 0:
+		return fmt.Errorf("%s is a service of another Compose project: pass %s to use that",
+			name, projectFlags(slices.Concat(found.running, found.foreign)))
+	case len(found.stopped) > 0:
+		return fmt.Errorf("cannot partition %s: the Compose project %s is not running: start it",
+			name, strings.Join(sortedNames(found.stopped), " or "))
+	case len(found.foreign) > 0:
+		return c.foreignError(name, found.foreign)
+	}
+	return nil
+}
+
+func (c projectChoice) foreignError(name string, projects []string) error {
 	if !c.compose.mayHave(name) {
-		return fmt.Errorf("%s has no service %s: pass --project %s to use that project of another directory",
-			c.compose.files[0], name, project)
+		return fmt.Errorf("%s has no service %s: pass %s to use that project of another directory",
+			c.compose.files[0], name, projectFlags(projects))
 	}
 	return fmt.Errorf("no running project of %s has the service %s: start it with `docker compose up -d`, "+
-		"or pass --project %s to use that project of another directory", c.compose.files[0], name, project)
+		"or pass %s to use that project of another directory", c.compose.files[0], name, projectFlags(projects))
+}
+
+// projectFlags names every candidate, because a user would take a single one for the right one.
+func projectFlags(projects []string) string {
+	return "--project " + strings.Join(sortedNames(projects), " or --project ")
 }

@@ -102,6 +102,11 @@ func TestProjectChoice(t *testing.T) {
 		"COMPOSE_FILE and -p": {
 			files: shopAndBlog, running: "job7=shop blog=blog", env: "COMPOSE_FILE=shop/compose.yml", want: "chose job7"},
 
+		"two of other directories": {
+			files: files{"blog/compose.yml": hasWeb}, running: "shop=shop test=test", workdir: "blog",
+			want: "pass --project shop or --project test to"},
+		"the fault service, beside two": {
+			running: "ci=ci shop=shop test=test", idle: "ci", inside: ":", want: "pass --project shop or --project test to"},
 		"the fault service": {running: "ci=ci shop=shop", inside: ":", want: "chose ci"},
 		"a runner": {
 			files: shopAndBlog, running: "ci=ci shop=shop", idle: "ci", workdir: "shop/tests", inside: "shop:shop", want: "chose shop"},
@@ -158,7 +163,7 @@ func TestProjectChoice(t *testing.T) {
 			choice := host.projectChoice([]string{"db"}, all)
 			project, err := choice.choose([]string{"db"})
 			got := "chose " + project
-			if project == "" {
+			if project == "" || project == c.idle {
 				got = cmp.Or(err, choice.explainMissing("db")).Error()
 			}
 			if !strings.Contains(got, c.want) {

@@ -11,33 +11,55 @@ import (
 	"heartbeat/simulator/inject/docker"
 )
 
-// List returns the partitions that still have a helper, newest first.
-func (h *Host) List(ctx context.Context) (list []*Partition, err error) {
+// Listing has the partitions that still have a helper, newest first.
+type Listing struct {
+	// Partitions are those of the project that the user has named. Without one they are all, except in a project's own
+	// container: there they are those of that project, and those that were started from it.
+	Partitions []*Partition
+	// Others are those that such a container leaves alone, although the user has not excluded them.
+	Others []*Partition
+}
+
+// List finds the partitions.
+func (h *Host) List(ctx context.Context) (list Listing, err error) {
 	helpers, err := h.docker.List(ctx, partitionLabel)
 	if err != nil {
-		return nil, err
+		return list, err
 	}
-	project := h.project
-	if own := docker.ProjectOf(h.self.Config.Labels); own != "" {
-		all, err := h.docker.List(ctx, docker.ProjectLabel)
-		if err != nil {
-			return nil, err
-		}
-		if h.projectChoice(nil, all).inOwnProject() {
-			project = own
-		}
+	own, err := h.ownProject(ctx)
+	if err != nil {
+		return list, err
 	}
+	listed := map[string]bool{}
 	for _, helper := range helpers {
 		p := new(Partition)
 		if err := json.Unmarshal([]byte(helper.Labels[partitionLabel]), p); err != nil {
-			return nil, fmt.Errorf("the container %.12s has an invalid label %s: %w; remove it", helper.ID, partitionLabel, err)
+			return list, fmt.Errorf("the container %.12s has an invalid label %s: %w; remove it", helper.ID, partitionLabel, err)
 		}
-		listed := slices.ContainsFunc(list, func(other *Partition) bool { return other.ID == p.ID })
-		if !listed && (project == "" || project == p.Project) {
-			list = append(list, p)
+		switch {
+		case listed[p.ID]:
+		case h.project != "" && h.project != p.Project:
+		case own == "", own == p.Project, own == p.Origin:
+			list.Partitions = append(list.Partitions, p)
+		default:
+			list.Others = append(list.Others, p)
 		}
+		listed[p.ID] = true
 	}
 	return list, nil
+}
+
+// ownProject returns the project of this process's container if that is the one meant, or else "".
+func (h *Host) ownProject(ctx context.Context) (string, error) {
+	own := docker.ProjectOf(h.self.Config.Labels)
+	if own == "" || h.project != "" {
+		return "", nil
+	}
+	all, err := h.docker.List(ctx, docker.ProjectLabel)
+	if err != nil || !h.projectChoice(nil, all).inOwnProject() {
+		return "", err
+	}
+	return own, nil
 }
 
 // Status is the current state of a partition.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -41,15 +42,26 @@ func TestCountAfterARestartIsALowerBound(t *testing.T) {
 }
 
 // Otherwise `docker compose run --rm fault clear` would heal the partitions of every project.
-func TestListInAContainerHasOnlyItsProject(t *testing.T) {
+func TestListInAContainerHasItsProjectAndItsOwnCuts(t *testing.T) {
 	t.Chdir(t.TempDir())
-	const helper = `{"Labels":{"` + partitionLabel + `":"{\"id\":\"%s\",\"project\":\"%[1]s\"}"}}`
-	host := cannedEngine(t, map[string]string{"json": "[" + fmt.Sprintf(helper, "blog") + "," + fmt.Sprintf(helper, "shop") + "]"})
+	const helper = `{"Labels":{"` + partitionLabel + `":"{\"id\":\"%s\",\"project\":\"%[1]s\",\"origin\":\"%[2]s\"}"}}`
+	helpers := []string{fmt.Sprintf(helper, "blog", ""), fmt.Sprintf(helper, "shop", ""), fmt.Sprintf(helper, "wiki", "shop")}
+	host := cannedEngine(t, map[string]string{"json": "[" + strings.Join(helpers, ",") + "]"})
 	host.self.Config.Labels = map[string]string{
 		docker.ProjectLabel: "shop", docker.ServiceLabel: "fault", "com.docker.compose.oneoff": "True",
 	}
-	if list, err := host.List(t.Context()); err != nil || len(list) != 1 || list[0].Project != "shop" {
-		t.Errorf("partitions %v, error %v", list, err)
+	ids := func(partitions []*Partition) (list []string) {
+		for _, p := range partitions {
+			list = append(list, p.ID)
+		}
+		return list
+	}
+	for named, want := range map[string]string{"": "[shop wiki] [blog]", "blog": "[blog] []"} {
+		host.project = named
+		list, err := host.List(t.Context())
+		if got := fmt.Sprint(ids(list.Partitions), ids(list.Others)); err != nil || got != want {
+			t.Errorf("--project %q: %s, want %s; error %v", named, got, want, err)
+		}
 	}
 }
 

@@ -257,7 +257,7 @@ func (s *simulation) note(line string) {
 func commandLine(c *cli.Command) string {
 	words, implied := []string{"heartbeat", simulateName, c.Name}, ofService(c)
 	if implied != nil {
-		words = []string{"docker-compose", "run", "--rm", "simulate"}
+		words = []string{"docker", "compose", "run", "--rm", "simulate"}
 	}
 	words = append(words, c.Args().Slice()...)
 	for _, f := range c.Flags {

@@ -18,9 +18,9 @@ import (
 // service adds.
 func TestCommandOfTheService(t *testing.T) {
 	for _, c := range []struct{ nodes, args, command string }{
-		{"a b c d e", "--engine compose --seeds 1 --out x halves", "docker-compose run --rm simulate halves"},
+		{"a b c d e", "--engine compose --seeds 1 --out x halves", "docker compose run --rm simulate halves"},
 		{"a b c d e", "--engine compose --seeds 1 --set nodes=3 --seeds 1-3 --set loss=1% halves",
-			"docker-compose run --rm simulate halves --seeds 1-3 --set nodes=3 --set loss=1%"},
+			"docker compose run --rm simulate halves --seeds 1-3 --set nodes=3 --set loss=1%"},
 		{"a b c d e", "--set nodes=5 --seeds 1 halves", "heartbeat simulate run halves --seeds 1 --set nodes=5"},
 		{"", "--watch --speed 3 --seeds 1 halves", "heartbeat simulate run halves --seeds 1"},
 		{"", "--engine compose --set nodes=5 halves", "heartbeat simulate run halves --set nodes=5 --engine compose"},

@@ -74,7 +74,7 @@ func (m *member) answer(ctx context.Context, agent sidecar.Agent) error {
 	defer cancel()
 	for {
 		if m.hasEnded(agent) {
-			return fmt.Errorf("the agent exited immediately: see docker-compose logs sim%s", strings.TrimPrefix(m.name, "n"))
+			return fmt.Errorf("the agent exited immediately: see docker compose logs sim%s", strings.TrimPrefix(m.name, "n"))
 		}
 		_, err := m.api.Info(ctx)
 		if err == nil || !passing(err) {

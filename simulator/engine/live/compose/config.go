@@ -55,7 +55,7 @@ type Node struct {
 }
 
 // ErrOutside is FromEnv's error where there is no cluster to play on.
-var ErrOutside = errors.New("the compose engine must run inside the cluster: use docker-compose run --rm simulate SCENARIO")
+var ErrOutside = errors.New("the compose engine must run inside the cluster: use docker compose run --rm simulate SCENARIO")
 
 // FromEnv reads the configuration from the environment. The error is ErrOutside
 // when that says nothing about a cluster.

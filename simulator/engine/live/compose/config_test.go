@@ -22,7 +22,7 @@ func TestFromEnv(t *testing.T) {
 	}
 	const two = "10.1.0.1=10.2.0.1 10.1.0.2=10.2.0.2"
 	for _, c := range []struct{ name, nodes, token, want string }{
-		{"not inside", "", token, "docker-compose run --rm simulate SCENARIO"},
+		{"not inside", "", token, "docker compose run --rm simulate SCENARIO"},
 		{"two nodes", two, token, ""},
 		{"IPv6 and much space", "\n fd00::1=fd01::1\t fd00::2=fd01::2 \n", token, ""},
 		{"one node", "10.1.0.1=10.2.0.1", token, "the number of nodes listed is 1, but must be 2 to 100"},

@@ -195,7 +195,7 @@ func TestStartOfAnAgentThatDies(t *testing.T) {
 	c, fakes := newCluster(t)
 	fakes[1].look(func() { fakes[1].dies = true })
 	_, err := c.Start(t.Context(), 1, []int{0})
-	if err == nil || !strings.Contains(err.Error(), "docker-compose logs sim2") {
+	if err == nil || !strings.Contains(err.Error(), "docker compose logs sim2") {
 		t.Errorf("the error is %v", err)
 	}
 }

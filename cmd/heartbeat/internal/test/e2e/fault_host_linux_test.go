@@ -34,6 +34,8 @@ func startEngine(t *testing.T, flags ...string) privateEngine {
 	const script = `for dir in /run /etc/docker /opt; do [ ! -d $dir ] || mount -t tmpfs none $dir; done
 		mount -t proc none /proc
 		echo nameserver 127.0.0.1 >/run/resolv.conf; mount --bind /run/resolv.conf /etc/resolv.conf
+		echo nobody:200000:65536 >/run/subid; echo nogroup:200000:65536 >>/run/subid
+		for file in /etc/subuid /etc/subgid; do [ ! -f $file ] || mount --bind /run/subid $file; done
 		ip link set lo up; ip link add lan up type bridge; ip address add ` + hostAddress + `/24 dev lan
 		"$@" & wait`
 	cmd := exec.Command("sh", append([]string{"-ec", script, "sh", testtier.NeedProgram(t, "dockerd"),
@@ -87,6 +89,27 @@ func TestPartitionFromTheHostWithoutProxy(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()
 	testHostPaths(t, startEngine(t, "--userland-proxy=false"))
+}
+
+func TestPartitionFromTheHostWithRemappedUsers(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	engine := startEngine(t, "--userns-remap=nobody:nogroup")
+	b := engine.boxes(t, boxImage(t, "remapped", program, engine.env), "shop")
+	network := b.network("")
+	db := b.socket(b.start("db", network), network, 7000)
+	exempt := b.socket(b.docker("start", b.create("exempt", network, idle, "--userns=host")), network, 7000)
+	host := socket{t: t}
+	engine.inHost(t, func() (err error) {
+		host.UDPConn, err = net.ListenUDP("udp4", nil)
+		return err
+	})
+	defer host.Close()
+	fault := b.partition("db,exempt @host --for 5m")
+	host.delivers(db, 0)
+	host.delivers(exempt, 0)
+	wantIn(t, fault.heal(), "dropped 10 packets to db,exempt")
+	host.delivers(db, 5)
 }
 
 // testHostPaths sends packets from the host to a container in each possible way. The command runs outside the engine's

@@ -187,7 +187,7 @@ func (p *simulated) testScenario(t *testing.T, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantIn(t, out, "docker-compose run --rm simulate reports/"+name+".yaml\n", "HOLDS", "of 5 nodes", ": compose engine", dir+"/report.html")
+	wantIn(t, out, "docker compose run --rm simulate reports/"+name+".yaml\n", "HOLDS", "of 5 nodes", ": compose engine", dir+"/report.html")
 	uid, gid := owner()
 	for _, file := range []string{"report.html", "junit.xml", "result.json", "seed-1.trace.jsonl"} {
 		info, err := os.Stat(filepath.Join(p.reports, "compose-"+name, file))
