@@ -61,8 +61,9 @@ func TestManifestsDecodeStrictly(t *testing.T) {
 func TestManifestsPlaceTheirPods(t *testing.T) {
 	const linux = "nodeSelector: {kubernetes.io/os: linux}"
 	for kind, lines := range map[string][]string{
-		"DaemonSet":   {linux, "tolerations: [{operator: Exists}]", "priorityClassName: heartbeat-node", "ephemeral: true"},
-		"StatefulSet": {linux, "podAntiAffinity:", "requiredDuringSchedulingIgnoredDuringExecution:"},
+		"DaemonSet": {linux, "tolerations: [{operator: Exists}]", "priorityClassName: heartbeat-node", "ephemeral: true"},
+		"StatefulSet": {linux, "podAntiAffinity:", "requiredDuringSchedulingIgnoredDuringExecution:",
+			"unhealthyPodEvictionPolicy: AlwaysAllow"},
 	} {
 		for _, line := range lines {
 			wantIn(t, string(readManifest(t, kind)), line)
@@ -102,6 +103,7 @@ type podSpec struct {
 	Volumes    []struct {
 		Name      string
 		ConfigMap *struct{ Name string } `yaml:"configMap"`
+		EmptyDir  *struct{}              `yaml:"emptyDir"`
 		HostPath  *struct{ Path string } `yaml:"hostPath"`
 		Secret    *struct {
 			Mode fs.FileMode `yaml:"defaultMode"`
@@ -119,8 +121,8 @@ type containerSpec struct {
 		Capabilities struct{ Add []string }
 	} `yaml:"securityContext"`
 	Env []struct {
-		Name string
-		From struct {
+		Name, Value string
+		From        struct {
 			Field struct {
 				Path string `yaml:"fieldPath"`
 			} `yaml:"fieldRef"`
@@ -171,7 +173,7 @@ type kubelet struct {
 	configMaps map[string]map[string]string
 	keyring    string
 	lastIP     netip.Addr
-	claims     map[string]string // directories, by pod, or by pod and host path
+	claims     map[string]string // directories, by pod, by pod and host path, or by address and emptyDir
 }
 
 func (k *kubelet) check(errs ...error) {
@@ -209,7 +211,8 @@ func (k *kubelet) load(kind string) {
 }
 
 // volume returns a volume's directory. One that the pod does not list comes from a claim, and outlives the pod.
-func (k *kubelet) volume(pod, name string) string {
+// The address tells a pod from its replacement, which gets new emptyDirs.
+func (k *kubelet) volume(pod string, ip netip.Addr, name string) string {
 	claim := true
 	dir, group := k.t.TempDir(), k.pod.Security.FSGroup
 	k.check(os.Chown(dir, 0, group), os.Chmod(dir, 0o777|fs.ModeSetgid))
@@ -219,6 +222,10 @@ func (k *kubelet) volume(pod, name string) string {
 		switch {
 		case v.Name != name:
 			continue
+		case v.EmptyDir != nil:
+			key := ip.String() + "/" + name
+			k.claims[key] = cmp.Or(k.claims[key], dir)
+			return k.claims[key]
 		case v.HostPath != nil:
 			k.check(os.Chown(dir, 0, 0), os.Chmod(dir, 0o755))
 			k.claims[pod+v.HostPath.Path] = cmp.Or(k.claims[pod+v.HostPath.Path], dir)
@@ -261,10 +268,10 @@ func (k *kubelet) dockerRun(container containerSpec, name string, ip netip.Addr,
 		"metadata.name": name, "metadata.namespace": k.namespace, "spec.nodeName": name, "status.podIP": ip.String(),
 	}
 	for _, env := range container.Env {
-		argv = append(argv, "--env="+env.Name+"="+fields[env.From.Field.Path])
+		argv = append(argv, "--env="+env.Name+"="+cmp.Or(env.Value, fields[env.From.Field.Path]))
 	}
 	for _, m := range container.Mounts {
-		argv = append(argv, fmt.Sprintf("--mount=type=bind,src=%s,dst=%s,readonly=%v", k.volume(name, m.Name), m.Path, m.ReadOnly && m.Name != writable))
+		argv = append(argv, fmt.Sprintf("--mount=type=bind,src=%s,dst=%s,readonly=%v", k.volume(name, ip, m.Name), m.Path, m.ReadOnly && m.Name != writable))
 	}
 	return argv
 }
@@ -340,7 +347,7 @@ func (k *kubelet) exec(container, command string) error { return k.says(containe
 // besideDaemon runs heartbeat in an application's pod that mounts the socket of the DaemonSet's agent.
 func (k *kubelet) besideDaemon(daemon *runningPod, command string) error {
 	argv := []string{"docker", "run", "--rm", "--network=none", "--user=1000:1000", "--group-add=65532",
-		"--mount=type=bind,readonly,dst=/run/heartbeat,src=" + k.volume(daemon.name, "run"), k.name}
+		"--mount=type=bind,readonly,dst=/run/heartbeat,src=" + k.volume(daemon.name, daemon.ip, "run"), k.name}
 	_, err := k.run(time.Minute, append(argv, strings.Fields(command)...)...)
 	return err
 }
@@ -356,6 +363,26 @@ func (k *kubelet) bootstrap(first *runningPod) {
 
 const setPodVoters = "lead voters heartbeat-0 heartbeat-1 heartbeat-2"
 
+// checkBeforeDrain runs the guide's check, which must find a pod that is cut off although that pod stays ready.
+func (k *kubelet) checkBeforeDrain(pods []*runningPod) {
+	guide, err := os.ReadFile(filepath.Join(repository(k.t), "docs", "start/containers.md"))
+	k.check(err)
+	wantIn(k.t, string(guide), "-c heartbeat -- /heartbeat status && kubectl drain")
+	status := func() error { return k.exec(pods[0].containers[0], "status") }
+	eventually(k.t, status)
+	app := func(i int) string { return pods[i].containers[1] }
+	cutOff := &boxes{project: *k.project, image: k.name}
+	fault := cutOff.partition(fmt.Sprintf("%s,%s %s --for 5m", app(0), app(1), app(2)))
+	eventually(k.t, func() error {
+		if err := status(); !strings.Contains(fmt.Sprint(err), pods[2].name) {
+			return fmt.Errorf("status does not fail for %s: %v", pods[2].name, err)
+		}
+		return nil
+	})
+	k.check(k.readiness(pods[2], http.StatusOK)())
+	fault.heal()
+}
+
 func (k *kubelet) newKey() string {
 	key, err := gossip.GenerateKey(256)
 	k.check(err)
@@ -365,8 +392,7 @@ func (k *kubelet) newKey() string {
 // refuses checks that the pod's configuration is invalid.
 func (k *kubelet) refuses(writable, want string) {
 	k.t.Helper()
-	args := k.pod.all()[0].Args
-	argv := append(k.dockerRun(k.pod.all()[0], "p", netip.MustParseAddr("127.0.0.1"), writable), "--rm", "--network=none", k.name, "config", "check", args[len(args)-1])
+	argv := append(k.dockerRun(k.pod.all()[0], "p", netip.MustParseAddr("127.0.0.1"), writable), "--rm", "--network=none", k.name, "config", "check")
 	if _, err := k.run(time.Minute, argv...); err == nil || !strings.Contains(err.Error(), want) {
 		k.t.Errorf("want %q: %v", want, err)
 	}
@@ -414,12 +440,18 @@ func TestManifestsInContainers(t *testing.T) {
 			for _, pod := range pods {
 				eventually(t, k.readiness(pod, http.StatusOK))
 			}
-			const loopback = "--address 127.0.0.1:7980 "
-			asApp := func(command string) error { return k.exec(app, loopback+command) }
+			report, err := k.run(time.Minute, "docker", "exec", agent, "/heartbeat", "doctor")
+			wantIn(t, fmt.Sprint(report, err), pods[1].ip.String()) // it has found the seeds in the agent's settings
+			status, err := k.run(time.Minute, "docker", "exec", agent, "/heartbeat", "status")
+			if text := fmt.Sprint(status, err); strings.Contains(text, "every local user") {
+				t.Errorf("status advises against the manifest's roles: %s", text)
+			}
+			err = k.exec(app, "--address 127.0.0.1:7980 sessions open user-42")
+			if err == nil || !strings.Contains(err.Error(), "needs app") {
+				t.Errorf("a client of the TCP port opens a session: %v", err)
+			}
+			asApp := func(command string) error { return k.exec(app, command) }
 			if kind == "DaemonSet" {
-				if err := asApp("sessions open user-42"); err == nil || !strings.Contains(err.Error(), "needs app") {
-					t.Errorf("a user of the host opens a session: %v", err)
-				}
 				asApp = func(command string) error { return k.besideDaemon(first, command) }
 			}
 			k.check(asApp("beat shop --every 1h"), asApp("sessions open user-42"))
@@ -428,7 +460,8 @@ func TestManifestsInContainers(t *testing.T) {
 			}
 			k.check(k.exec(agent, "tags set by=admin"))
 			if kind == "StatefulSet" { // the watchdog's socket needs a temporary directory
-				k.check(k.exec(app, loopback+"lead run watched --watchdog 1m --tries 1 -- /heartbeat version"))
+				k.check(asApp("lead run watched --watchdog 1m --tries 1 -- /heartbeat version"))
+				k.checkBeforeDrain(pods)
 			}
 			if err := k.exec(agent, "keys rotate"); err == nil || !strings.Contains(err.Error(), "read-only") {
 				t.Errorf("a rotation with a read-only keyring: %v", err)
