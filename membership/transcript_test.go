@@ -570,6 +570,9 @@ func formatEffects(effects []Effect) string {
 		case Restore:
 			fmt.Fprintf(&out, "restore %s\n", e.Subject)
 			continue
+		case Save:
+			out.WriteString("save\n")
+			continue
 		case Refute:
 			fmt.Fprintf(&out, "refute inc=%d, said by %s\n", e.Incarnation, e.Witness)
 			continue
