@@ -85,3 +85,63 @@ func TestLoneNodeReportsPlaintextPeers(t *testing.T) {
 		}
 	}
 }
+
+// A host returns with another key. The cluster reports that if it expects the host back.
+func TestClusterReportsAMemberWithAnotherKey(t *testing.T) {
+	t.Parallel()
+	reports := func(code string, nodes ...*gossip.Node) func() bool {
+		return func() bool {
+			return slices.ContainsFunc(nodes, func(n *gossip.Node) bool {
+				return slices.ContainsFunc(n.Problems(), func(p gossip.Problem) bool { return p.Code == code })
+			})
+		}
+	}
+	for _, end := range []string{"crash", "stop", "leave", "crash of an ephemeral member"} {
+		gossiptest.Run(t, 1, func(t *testing.T, network *gossiptest.Network) {
+			ring := randomKeyring(t)
+			f := newFleet(t, network, 5, func(c *gossip.Config) {
+				c.Keyring, c.Ephemeral = ring, c.Name == "n1" && strings.Contains(end, "ephemeral")
+			})
+			f.converge()
+			rest := f.nodes[1:]
+			for _, n := range rest {
+				n.SetSeeds([]string{fleetSeed}) // as the agent does
+			}
+			if end == "stop" {
+				f.nodes[0].AnnounceStop()
+			}
+			if end == "stop" || end == "leave" {
+				_ = f.nodes[0].Leave(t.Context())
+			}
+			f.nodes[0].Close()
+			cfg := f.config("n1", fleetSeed, false)
+			cfg.Keyring = randomKeyring(t)
+			f.nodes[0] = f.startWith(cfg)
+			expected := end == "crash" || end == "stop"
+			if _, found := network.Await(time.Minute, reports("other_key", rest...)); found != expected {
+				t.Fatalf("after a %s, the cluster reports the other key: %t", end, found)
+			}
+			if !expected {
+				return
+			}
+			f.nodes[0].Close()
+			if _, gone := network.Await(time.Minute, func() bool { return !reports("other_key", rest...)() }); !gone {
+				t.Errorf("after a %s, the report outlasts the other host", end)
+			}
+		})
+	}
+
+	gossiptest.Run(t, 1, func(t *testing.T, network *gossiptest.Network) {
+		ring := randomKeyring(t)
+		f := newFleet(t, network, 2, func(c *gossip.Config) { c.Keyring = ring })
+		f.converge()
+		cfg := f.config("stranger", "10.0.1.1:7946", false)
+		cfg.Keyring = randomKeyring(t)
+		stranger := f.startWith(cfg)
+		defer stranger.Close()
+		go stranger.JoinUntil(t.Context(), []string{fleetSeed}, nil)
+		if _, found := network.Await(time.Minute, reports("other_key", f.nodes...)); found {
+			t.Error("a stranger has alarmed a healthy cluster")
+		}
+	})
+}

@@ -44,6 +44,11 @@ func ParseSeed(seed string, defaultPort int) (Seed, error) {
 	return Seed(s), err
 }
 
+// Resolve returns the addresses of a seed, at most 64. A file may yield both addresses and an error.
+func (s Seed) Resolve(ctx context.Context) ([]netip.AddrPort, error) {
+	return seeds.Resolve(ctx, net.DefaultResolver, seeds.Seed(s), netip.Addr{})
+}
+
 // SetSeeds replaces the seeds, at most 64, that this node contacts while members are failed. A successful Join adds its
 // seeds to them, so only a program whose seeds change needs this.
 func (n *Node) SetSeeds(seeds []string) { n.detector.SetSeeds(seeds) }

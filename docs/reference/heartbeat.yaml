@@ -399,11 +399,11 @@ encryption:
   # while this is true.
   #send_plain: false
 
-  # File with the gossip encryption keys, or none; by default, a cluster's first
-  # agent generates one. Its log says how to copy the file to other hosts, which
-  # refuse to start without it. It needs mode 0600 and the same first key on all
-  # nodes. With none, anyone who reaches the port can join, read all messages
-  # and make members appear failed or alive.
+  # File with the gossip encryption keys, or none; by default, own-keyring.json
+  # in data_dir. A cluster's first agent generates that file, and the others get
+  # it with "heartbeat invite". A file of your own needs mode 0600 and the same
+  # first key on all nodes. With none, anyone who reaches the port can join,
+  # read all messages and make members appear failed or alive.
   #keyring: ""
 
 api:
@@ -512,8 +512,8 @@ consul:
 # ~/.local/state/heartbeat. A node that is not named after its host uses
 # nodes/NAME below that, and one with /etc/heartbeat/agent.yaml uses
 # /var/lib/heartbeat. It holds known members, their history, service state,
-# sessions and a voter's Raft state. With none, a restart loses all of that.
-# Each agent needs its own directory.
+# sessions and a voter's Raft state. With none, a restart loses all of that, and
+# encryption.keyring must be set. Each agent needs its own directory.
 #data_dir: ""
 
 voters:
@@ -537,8 +537,8 @@ leave:
   # When to rejoin through the persisted members. With auto, an agent does so
   # after a stop or a crash, and with true also after "heartbeat leave". With
   # false, a stop ends the membership too, and the next start uses only the
-  # seeds. With auto, so does a stop after which all seeds are replaced or
-  # removed.
+  # seeds. With auto, so does a stop after which all seeds are replaced, or are
+  # removed from a node without a key.
   # Allowed: auto, true or false.
   #rejoin: auto
 

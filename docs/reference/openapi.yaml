@@ -456,6 +456,53 @@ paths:
       tags:
       - membership
       x-role: read
+  /v1/invitations:
+    post:
+      description: The response has its code, so the request is refused in plain HTTP from another host.
+      operationId: postInvitations
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/InviteRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Invitation'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Open an invitation, with which hosts fetch the gossip key
+      tags:
+      - keys
+      x-role: admin
+  /v1/invitations/redeem:
+    post:
+      description: The response is 409 `invitation` if the code is refused, or the node has another member or a
+        voter's state.
+      operationId: postInvitationsRedeem
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/RedeemRequest'
+        required: true
+      responses:
+        '200':
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RedeemAnswer'
+          description: Success.
+        default:
+          $ref: '#/components/responses/Problem'
+      summary: Replace the gossip key with that of an inviting cluster
+      tags:
+      - keys
+      x-role: admin
   /v1/join:
     post:
       description: Seeds are tried in parallel, and one success is enough. The node skips its own address. If all
@@ -2490,6 +2537,9 @@ components:
         condition:
           description: The responding node's own condition, one of `connected`, `degraded`, `minority`, `isolated`.
           type: string
+        data_dir:
+          description: The path of the data directory. Absent if there is none.
+          type: string
         detector:
           description: The failure detector, `verdicts` or `memberlist`.
           type: string
@@ -2513,6 +2563,9 @@ components:
         health_score:
           description: Lifeguard's local health multiplier; 0 is best.
           type: integer
+        keyring:
+          description: The path of the keyring in use. Absent if there is none.
+          type: string
         left:
           description: The node has left and is about to exit.
           type: boolean
@@ -2585,6 +2638,41 @@ components:
       - pending_broadcasts
       - view_version
       - features
+      type: object
+    Invitation:
+      properties:
+        address:
+          description: The gossip address of its issuer, which alone redeems it.
+          type: string
+        code:
+          description: Its secret.
+          type: string
+        expires:
+          description: When it ends, unless its issuer stops first.
+          format: date-time
+          type: string
+        id:
+          description: Its name in the audit log.
+          type: string
+        uses:
+          description: How many hosts it admits.
+          type: integer
+      required:
+      - id
+      - address
+      - code
+      - uses
+      - expires
+      type: object
+    InviteRequest:
+      properties:
+        for_ms:
+          description: How long it lasts, from 1 s to 30 days. The default is 15 minutes.
+          format: int64
+          type: integer
+        uses:
+          description: How many hosts it admits, up to 10,000. The default is 1.
+          type: integer
       type: object
     JoinAnswer:
       properties:
@@ -3692,6 +3780,33 @@ components:
           type: array
       required:
       - missing
+      type: object
+    RedeemAnswer:
+      properties:
+        epoch:
+          description: That of the run that has responded.
+          type: string
+        restarts:
+          description: The cluster's name is new to the agent, which starts again. Join once GET /v1/info has another
+            `epoch`.
+          type: boolean
+      required:
+      - restarts
+      - epoch
+      type: object
+    RedeemRequest:
+      properties:
+        code:
+          description: The invitation's code.
+          type: string
+        seeds:
+          description: As in a join. One of them must be the issuer.
+          items:
+            type: string
+          type: array
+      required:
+      - seeds
+      - code
       type: object
     ReleaseClaim:
       example:

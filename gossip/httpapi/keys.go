@@ -18,6 +18,8 @@ func (s *Server) keysAPI() capability {
 		routes: []route{
 			get[ClusterKeys]("/v1/keys/cluster", accessRead, s.getClusterKeys),
 			post[RotateRequest, Rotation]("/v1/keys/rotate", accessAdmin, s.postRotate),
+			post[InviteRequest, Invitation]("/v1/invitations", accessAdmin, s.postInvitation),
+			post[RedeemRequest, RedeemAnswer]("/v1/invitations/redeem", accessAdmin, s.postRedeem),
 		},
 		metrics: []*prometheus.Desc{descKeys},
 		collect: func(m *scrape) {
@@ -56,7 +58,7 @@ type Rotation struct {
 	Resumed bool     `json:"resumed"`
 	Retired []string `json:"retired"`
 	Members int      `json:"members"`
-	// NeedKeyring are the members that a forced rotation skipped. They cannot rejoin without a copy of the keyring.
+	// NeedKeyring are the members that a forced rotation skipped. They need an invitation or the keyring to rejoin.
 	NeedKeyring []string `json:"need_keyring"`
 }
 
@@ -136,11 +138,11 @@ func unfinishedRotation(result rotation.Result) *problem {
 		if m.Seed {
 			hint = "every responding member is new, so the rest of the cluster may be out of reach; start or reconnect the " +
 				"seeds, then run `heartbeat keys rotate` to resume; remove one that is gone for good from cluster.seeds and " +
-				"reload that agent, or skip them with --force, which locks them out until they get the new keyring"
+				"reload that agent, or skip them with --force, which locks them out until they are invited again"
 		} else if m.Down {
 			hint = "start the members that are down, then run `heartbeat keys rotate` on any node to resume; " +
 				"remove one that is gone for good with `heartbeat force-leave --prune NAME`, or skip them with --force, " +
-				"which locks them out until they get the new keyring"
+				"which locks them out until they are invited again"
 		}
 	}
 	if more := len(result.Blocked) - shown; more > 0 {

@@ -25,7 +25,7 @@
 //  2. Header. A goroutine waits at most 5 s for the label, the message type and the announced size. A foreign label, a
 //     size over MaxMembers or MaxUserState, or an unknown type gets an error message, which a joining memberlist
 //     prints, and the stream is closed. Members may send as much user state as memberlist allows, unless MaxUserState
-//     is set.
+//     is set. A TLS handshake goes to the handler of [Transport.SetTLS] instead, if there is one.
 //  3. Memory. Each stream reserves what memberlist will allocate for it, at least 96 KiB, from a fixed budget: 8 MiB
 //     for small streams such as joins and pings, and 7 MiB for large ones. At most 85 small streams are therefore
 //     decoded at once, below memberlist's limit of 128 push/pulls. A thousand nodes that join through one seed wait

@@ -120,6 +120,8 @@ type Transport struct {
 	accepted   atomic.Pointer[func(net.Conn) net.Conn]                     // nil without
 	keys       atomic.Pointer[func() [][]byte]                             // nil without
 	classify   atomic.Pointer[func(netip.AddrPort) Peer]                   // nil without
+	foreign    atomic.Pointer[func(net.Addr)]                              // see SetForeign
+	tls        atomic.Pointer[func(netip.Addr) func(net.Conn) error]       // see SetTLS
 
 	resolveMu sync.Mutex
 	resolved  *cache[string, netip.AddrPort] // guarded by resolveMu

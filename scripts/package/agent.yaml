@@ -12,7 +12,7 @@
 leave:
   rejoin: true
 
-# All nodes need the same key. The first one generates it, and its log says how
-# to add a host. The file must belong to the agent's user.
+# All nodes need the same key. The first one generates it, and `heartbeat invite`
+# passes it on. A file of your own must belong to the agent's user.
 #encryption:
 #  keyring: /var/lib/heartbeat/keyring.json

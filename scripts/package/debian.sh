@@ -6,7 +6,7 @@ set -euo pipefail
 
 # With the argument "shop", it is the Debian of docs/start/three-hosts.md instead, with that page's servers.
 packages=systemd-sysv,passwd,rpm
-[ "${1:-}" != shop ] || packages=systemd-sysv,passwd,nginx-light,haproxy,openssh-server,curl,iproute2
+[ "${1:-}" != shop ] || packages=systemd-sysv,passwd,nginx-light,haproxy,procps,curl,iproute2
 root=${XDG_CACHE_HOME:-$HOME/.cache}/heartbeat/debian-bookworm-lists-${packages//,/-} # another choice is another folder
 if [ ! -d "$root" ]; then
 	mkdir -p "$(dirname "$root")"

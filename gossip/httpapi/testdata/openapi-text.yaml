@@ -40,6 +40,10 @@ routes:
     that do not respond.
   POST /v1/keys/rotate: Rotate the gossip key on all members. It resumes an interrupted rotation. The response is 409
     `rotation` if a member is missing or cannot save its keyring.
+  POST /v1/invitations: Open an invitation, with which hosts fetch the gossip key. The response has its code, so the
+    request is refused in plain HTTP from another host.
+  POST /v1/invitations/redeem: Replace the gossip key with that of an inviting cluster. The response is 409
+    `invitation` if the code is refused, or the node has another member or a voter's state.
   GET /v1/events: Stream changes of the node's view. Without `since` or `backlog`, the stream starts with the next
     change. The notices `lost` and `reset`, and changes of the node's condition, pass every filter.
   GET /v1/logs: Stream the agent's log. The stream starts now and has no IDs. The data of each `log` event is one JSON
@@ -221,6 +225,8 @@ fields:
     ready_reason: Why the node is not ready.
     left: The node has left and is about to exit.
     encrypted: Gossip is encrypted.
+    keyring: The path of the keyring in use. Absent if there is none.
+    data_dir: The path of the data directory. Absent if there is none.
     members: Member counts, including this node.
     pending_broadcasts: Messages queued for gossip.
     features: What this agent supports. `beat` and `vitals` are parameters of GET /v1/events; `history` and `partitions`
@@ -286,6 +292,21 @@ fields:
     name: The member's name.
     keys: Its key IDs, with the primary first. Empty if it did not respond.
     problem: Why a rotation would have to wait for this member.
+  InviteRequest:
+    uses: How many hosts it admits, up to 10,000. The default is 1.
+    for_ms: How long it lasts, from 1 s to 30 days. The default is 15 minutes.
+  Invitation:
+    id: Its name in the audit log.
+    address: The gossip address of its issuer, which alone redeems it.
+    code: Its secret.
+    uses: How many hosts it admits.
+    expires: When it ends, unless its issuer stops first.
+  RedeemRequest:
+    seeds: As in a join. One of them must be the issuer.
+    code: The invitation's code.
+  RedeemAnswer:
+    restarts: The cluster's name is new to the agent, which starts again. Join once GET /v1/info has another `epoch`.
+    epoch: That of the run that has responded.
   RotateRequest:
     force: Do not wait for members that have failed or left.
   Rotation:

@@ -9,7 +9,7 @@ import (
 // settled returns the result of a comparison that began after the call, however slow the disk is.
 func settled(k *Ring) bool {
 	for range 2 {
-		k.FileDiffers()
+		_, _ = k.CompareFile()
 		k.comparison.mu.Lock()
 		running := k.comparison.running
 		k.comparison.mu.Unlock()
@@ -57,7 +57,7 @@ func TestFileDiffers(t *testing.T) {
 	write("[" + a + "," + b + "," + c + "]")
 	k.mu.Lock() // as by a change whose write hangs
 	for range 2 {
-		if !k.FileDiffers() {
+		if differs, _ := k.CompareFile(); !differs {
 			t.Error("while the disk hangs, the result is not the previous one")
 		}
 	}

@@ -86,6 +86,8 @@ type Hooks struct {
 	OnUnwitnessedLeave func(name string)
 	// OnAddressProblem is called when Detector.AddressProblem changes. It must not block.
 	OnAddressProblem func()
+	// OnOtherCluster gets an address at which Detector.List has met another key or cluster name. It must not block.
+	OnOtherCluster func(netip.AddrPort)
 	// OnCheckup gets a request of `heartbeat doctor`. It must not block.
 	OnCheckup func(from netip.AddrPort, seqNo uint32, request wire.Checkup)
 	// State is gossiped in the room that the detector's messages leave.

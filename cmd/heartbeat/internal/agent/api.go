@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -97,7 +98,7 @@ type api struct {
 	secrets   secrets // in effect; owned by agent.serve
 }
 
-// apiNode is the node with the agent's way to leave.
+// apiNode is the node with the agent's ways to join and to leave.
 type apiNode struct {
 	*gossip.Node
 	agent        *agent
@@ -108,6 +109,13 @@ func (n apiNode) Leave(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.leaveTimeout)
 	defer cancel()
 	return n.agent.saveAndLeave(ctx, min(n.leaveTimeout/5, leaveSaveTime))
+}
+
+func (n apiNode) Join(ctx context.Context, seeds []string) (gossip.JoinResult, error) {
+	if s := n.agent.opts.Settings; s.OwnKeyring && n.View().Len() == 1 {
+		n.agent.takeNeighborsKey(ctx, localSeeds(ctx, seeds, s.Gossip.Port))
+	}
+	return n.Node.Join(ctx, seeds)
 }
 
 func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
@@ -127,6 +135,10 @@ func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 		Token: sec.Token, Grants: sec.Grants, TLS: sec.TLS,
 		OnLeave: func() { close(a.leaving) }, // called once
 		Persist: a.savers.flush, Registry: registry, Logger: a.log, Seeds: a.currentSeeds, OwnSeed: a.ownSeed.Load,
+		Invite: a.node.Invite, Redeem: a.redeemWhileRunning,
+	}
+	if a.dir != nil {
+		cfg.DataDir, _ = filepath.Abs(a.dir.path) // it fails only without a working directory
 	}
 	if events := a.savers.events; events != nil {
 		cfg.Events = events.store

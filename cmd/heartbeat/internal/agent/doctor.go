@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,18 +50,15 @@ func Diagnose(ctx context.Context, s *config.Settings, api *httpapi.Client, info
 	skip := func(why, fix string) ([]gossip.Finding, error) {
 		return append(findings, gossip.Finding{Check: "network", Result: gossip.FindingUnchecked, Message: why, Fix: fix}), ctx.Err()
 	}
-	cfg.Keyring, err = loadKeyring(ctx, s)
-	if err == nil && cfg.Keyring == nil && s.OwnKeyring {
-		cfg.Keyring, err = futureKeyring(s)
-	}
-	if err != nil {
-		return skip("nothing can be tested without the keyring", "")
+	if cfg.Keyring, err = futureKeyring(ctx, s, api != nil); err != nil {
+		return skip("nothing can be tested without the keyring "+s.KeyringPath, "")
 	}
 	var members []netip.AddrPort
 	seeds := s.Seeds
 	if api != nil {
 		if info.Encrypted && cfg.Keyring == nil {
-			return skip("the running agent uses a keyring that these settings do not name", "pass the agent's --config, --data-dir or --keyring")
+			return skip("the running agent uses the keyring "+cmp.Or(info.Keyring, "of another setting")+", which these settings do not name",
+				"pass the agent's --config, --data-dir or --keyring")
 		}
 		adopt(&cfg, s, info)
 		members = sampleMembers(ctx, api)
@@ -95,9 +93,15 @@ func withKeyOfRunning(ctx context.Context, s *config.Settings, api *httpapi.Clie
 			return s // the check of the files advises sudo
 		}
 		keys, _ := api.Keys(ctx) // without them, every keyring counts as another one
-		for _, found.KeyringPath = range s.GeneratedKeyrings() {
+		// The doctor often runs as root, so it does not open the path that the API names.
+		paths, running := []string{s.KeyringPath}, neighborsOf(s)
+		for _, one := range running.list() {
+			paths = append(paths, one.Keyring)
+		}
+		for _, found.KeyringPath = range paths {
 			ring, err := gossip.LoadKeyring(found.KeyringPath)
 			if err == nil && len(keys) > 0 && keys[0].ID == ring.List()[0].ID {
+				found.OwnKeyring = found.KeyringPath == s.KeyringPath
 				return &found
 			}
 		}
@@ -106,10 +110,20 @@ func withKeyOfRunning(ctx context.Context, s *config.Settings, api *httpapi.Clie
 	return &found
 }
 
-// futureKeyring returns the key that the first start of the agent would copy, or one like it would generate.
-func futureKeyring(s *config.Settings) (*gossip.Keyring, error) {
-	if s.CopiesSharedKey && !isMissing(s.SharedKeyringPath) {
-		return gossip.LoadKeyring(s.SharedKeyringPath)
+// futureKeyring returns the key that the agent has, or that its start would take, or one like it would generate.
+func futureKeyring(ctx context.Context, s *config.Settings, running bool) (*gossip.Keyring, error) {
+	if theirs := neighborsKey(ctx, s); theirs != nil && !running {
+		return theirs, nil
+	}
+	ring, err := loadKeyring(s)
+	if err != nil || ring != nil || s.KeyringPath == "" {
+		return ring, err
+	}
+	if s.Invitation != nil {
+		return nil, errors.New("only the agent redeems an invitation")
+	}
+	if err := checkHasKey(ctx, s, nil); err != nil {
+		return nil, err
 	}
 	key, err := gossip.GenerateKey(256)
 	if err != nil {

@@ -28,6 +28,7 @@ func (a *agent) join(ctx context.Context, seeds []string) {
 		a.log.Info().Msg("no seeds are set and no members are known: the node is alone until another one joins it (cluster.seeds)")
 		return
 	}
+	a.work.Go(func() { a.followLocalSeeds(ctx, seeds) })
 	settled := make(chan struct{})
 	a.settled = settled
 	a.work.Go(func() { a.joinUntil(ctx, seeds, known, sync.OnceFunc(func() { close(settled) })) })

@@ -27,16 +27,12 @@ func NodeName(s *config.Settings) string {
 
 // SavedName returns the name of the node whose state is in a data directory, or "".
 func SavedName(dataDir string) string {
-	read := func(name string) []byte {
-		data, _ := readBounded(filepath.Join(dataDir, name), maxKeptBytes) // loading the file reports what is wrong
-		return data
-	}
-	var last identity
-	if unseal(identityKind, identityVersion, read(identityKind), &last) == nil && len(last.Names) > 0 {
+	if last := lastIdentity(dataDir); len(last.Names) > 0 {
 		return cmp.Or(last.Voter, last.Names[0].Node)
 	}
 	var owner storeHeader
-	_ = unseal(snapshotKind, snapshotVersion, read(snapshotName), &owner) // older releases wrote no identity
+	data, _ := readBounded(filepath.Join(dataDir, snapshotName), maxKeptBytes) // loading the file reports what is wrong
+	_ = unseal(snapshotKind, snapshotVersion, data, &owner)                    // older releases wrote no identity
 	return owner.Node
 }
 

@@ -119,7 +119,7 @@ func TestLastHostToStopFindsTheRestWithoutSeeds(t *testing.T) {
 	var files []string
 	var all []*child
 	for _, name := range []string{"n1", "n2", "n3"} {
-		file := childFile(name, reservedPort(t)+"heal: {interval: 0s}\ndata_dir: "+t.TempDir())
+		file := childFile(name, reservedPort(t)+"heal: {interval: 0s}\nencryption: {keyring: none}\ndata_dir: "+t.TempDir())
 		files, all = append(files, file), append(all, spawn(t, file))
 	}
 	noError(t, failure(all[0].api.Join(t.Context(), []string{all[1].gossip, all[2].gossip})))

@@ -15,6 +15,7 @@ func (a *app) commands() []*cli.Command {
 		a.linksCmd(),
 		a.membersCmd(),
 		a.infoCmd(),
+		a.inviteCmd(),
 		a.joinCmd(),
 		a.leaveCmd(),
 		a.forceLeaveCmd(),

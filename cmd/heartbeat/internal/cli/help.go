@@ -71,7 +71,7 @@ type helpGroup struct {
 
 // helpGroups arranges the commands by task. A command that is in no group is listed under "Other".
 var helpGroups = []helpGroup{
-	{1, "Start here: run a cluster", "demo agent join members"},
+	{1, "Start here: run a cluster", "demo agent invite join members"},
 	{2, "Detect failures", "status why ui"},
 	{3, "Simulate network partitions", "simulate fault partitions"},
 	{10, "Set up", "init tasks config reload keygen keys"},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v3"
 	"golang.org/x/term"
@@ -31,15 +33,15 @@ func (a *app) initCmd() *cli.Command {
 		Usage: "write a secure configuration for this host's systemd service",
 		Description: "Run it as root, once per host. It writes " + systemConfigDir + "/agent.yaml and the keyring. Gossip is\n" +
 			"encrypted, and local users other than root can only read. On the first host it creates\n" +
-			"the key, and prints the command for the other hosts:\n\n" +
+			"the key. Once that agent runs, `heartbeat invite` prints the command for the other hosts:\n\n" +
 			"  heartbeat init --voters n1,n2,n3\n" +
-			"  ssh root@10.0.0.1 cat " + systemDataDir + "/keyring.json |\n" +
-			"    heartbeat init --join 10.0.0.1\n\n" +
+			"  heartbeat init --join 10.0.0.1:7946 --invite CODE\n\n" +
 			"It never replaces a key or a configuration that has been changed. See docs/start/three-hosts.md.",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "voters", Usage: "on the first host: the `NAMES` of 1, 3 or 5 hosts that vote in leader elections, separated by commas"},
 			&cli.StringSliceFlag{Name: "join", Aliases: []string{"j"}, Usage: "on the other hosts: a `SEED` to join through (repeatable)"},
-			&cli.StringFlag{Name: "keyring", Usage: "with --join: a copy of the cluster's keyring `FILE`", DefaultText: "standard input"},
+			inviteFlag(),
+			&cli.StringFlag{Name: "keyring", Usage: "with --join and no invitation: a copy of the cluster's keyring `FILE`", DefaultText: "standard input"},
 			&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "the `NAME` of this node", DefaultText: "the host name"},
 			&cli.StringFlag{Name: "bind", Usage: "the `ADDRESS` or interface for gossip", DefaultText: "all"},
 		},
@@ -47,7 +49,7 @@ func (a *app) initCmd() *cli.Command {
 	}
 }
 
-func (a *app) initHost(_ context.Context, c *cli.Command) error {
+func (a *app) initHost(ctx context.Context, c *cli.Command) error {
 	host := setup.Host{
 		ConfigFile: filepath.Join(systemConfigDir, "agent.yaml"), DataDir: systemDataDir,
 		Name: c.String("name"), Bind: c.String("bind"),
@@ -55,7 +57,14 @@ func (a *app) initHost(_ context.Context, c *cli.Command) error {
 		Voters: usertext.List(strings.Join(c.StringSlice("voters"), ",")),
 	}
 	joining := c.IsSet("join")
+	code, err := inviteCode(c)
 	switch {
+	case err != nil:
+		return err
+	case code != nil && !joining:
+		return usagef("an invitation needs the --join that `heartbeat invite` printed")
+	case code != nil && c.IsSet("keyring"):
+		return usagef("give an invitation or --keyring, not both")
 	case joining && len(host.Seeds) == 0: // an unset shell variable must not start a second cluster
 		return usagef("--join needs the address of a running host")
 	case joining && c.IsSet("voters"):
@@ -75,14 +84,15 @@ func (a *app) initHost(_ context.Context, c *cli.Command) error {
 	if host.Owner, err = account.Lookup(agentUser); err != nil {
 		return usagef("%w; install the package, or run: systemd-sysusers heartbeat.conf && systemd-tmpfiles --create heartbeat.conf", err)
 	}
-	address, err := gossipAddress(settings)
-	if err != nil {
+	if err := checkBind(settings); err != nil {
 		return usagef("--bind: %w", err)
 	}
-	if host.Keyring, err = a.initKeyring(c); err != nil {
-		return err
+	if code != nil {
+		err = a.initByInvitation(ctx, &host, settings, *code)
+	} else if host.Keyring, err = a.initKeyring(c, settings); err == nil {
+		err = host.Write()
 	}
-	if err := host.Write(); errors.Is(err, fs.ErrExist) || errors.Is(err, setup.ErrKeyring) {
+	if errors.Is(err, fs.ErrExist) || errors.Is(err, setup.ErrKeyring) {
 		return usagef("%w", err)
 	} else if err != nil {
 		return err
@@ -91,12 +101,35 @@ func (a *app) initHost(_ context.Context, c *cli.Command) error {
 		a.note("this node is named %s, which is not among the voters; if that is a mistake, edit voters.bootstrap in %s",
 			clean(settings.Gossip.Name), host.ConfigFile)
 	}
-	return a.print(nextSteps(host, address, agent.Running(host.DataDir)))
+	return a.print(nextSteps(host, agent.Running(host.DataDir)))
 }
 
-func (a *app) initKeyring(c *cli.Command) ([]byte, error) {
-	if !c.IsSet("join") && agent.WasMember(systemDataDir) {
-		// Other hosts may have joined with the generated key. An unused one may be in every copy of a machine image.
+// issuerTime is how long init waits for a seed that does not answer.
+const issuerTime = time.Minute
+
+func (a *app) initByInvitation(ctx context.Context, host *setup.Host, s *config.Settings, code gossip.InvitationCode) error {
+	if err := host.CheckNew(); err != nil { // before the code is spent
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, issuerTime)
+	defer cancel()
+	return agent.Redemption{
+		Code: code, Claim: gossip.InvitationClaim{Node: s.Gossip.Name, Ticket: rand.Text()},
+		Seeds: host.Seeds, Port: s.Gossip.Port,
+		Save: func(g gossip.InvitationGrant) error {
+			host.Keyring, _ = json.Marshal(g.Keys) // strings always encode
+			host.Cluster = g.Cluster
+			return host.Write()
+		},
+		Waiting: func(err error, _ time.Duration) {
+			a.note("%s; trying again", clean(strings.Join(strings.Fields(err.Error()), " ")))
+		},
+	}.Run(ctx)
+}
+
+func (a *app) initKeyring(c *cli.Command, s *config.Settings) ([]byte, error) {
+	if !c.IsSet("join") && !agent.HasKeyOfImage(systemDataDir, s.Gossip.Name) {
+		// Other hosts may have the generated key already, or get it from the running agent.
 		f, err := safepath.Open(filepath.Join(systemDataDir, config.OwnKeyringName))
 		if err == nil {
 			defer f.Close()
@@ -124,31 +157,31 @@ func (a *app) initKeyring(c *cli.Command) ([]byte, error) {
 		return nil, usagef("cannot read the keyring: %w", err)
 	}
 	if len(data) == 0 {
-		return nil, usagef("--join needs the cluster's key: pipe in %s/keyring.json of a running host, or name a copy with --keyring", systemDataDir)
+		return nil, usagef("--join needs the cluster's key: run `heartbeat invite` on a member, or name a copy of its " +
+			"keyring with --keyring")
 	}
 	return data, nil
 }
 
-// gossipAddress is the address that the agent will advertise.
-func gossipAddress(s *config.Settings) (string, error) {
+// checkBind fails if the agent would find no address to advertise.
+func checkBind(s *config.Settings) error {
 	t, err := transport.New(transport.Config{Bind: s.Gossip.Bind, DualStack: !s.Gossip.IPv4Only})
 	if err != nil {
-		return "", err
+		return err
 	}
-	ip, _, err := t.FinalAdvertiseAddr("", 0)
-	return ip.String(), errors.Join(err, t.Shutdown())
+	_, _, err = t.FinalAdvertiseAddr("", 0)
+	return errors.Join(err, t.Shutdown())
 }
 
-func nextSteps(host setup.Host, address string, running bool) string {
+func nextSteps(host setup.Host, running bool) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Wrote %s and %s.\n", host.ConfigFile, host.KeyringFile())
-	if len(host.Seeds) == 0 {
-		fmt.Fprintf(&b, "\nOn each other host, install the package and run as root:\n  ssh root@%s cat %s | heartbeat init --join %[1]s\n",
-			address, host.KeyringFile())
-	}
 	b.WriteString("\nOpen port 7946 between the hosts for UDP and TCP. Then start the services:\n  systemctl enable --now heartbeat heartbeat-tasks\n")
 	if running {
 		b.WriteString("\nThe agent is already running. To apply these files, run:\n  systemctl restart heartbeat\n")
+	}
+	if len(host.Seeds) == 0 {
+		b.WriteString("\nTo add a host, install the package there, and run as root the line that this command prints here:\n  heartbeat invite\n")
 	}
 	if len(host.Voters) > 0 {
 		fmt.Fprintf(&b, "\nLeader election begins when %s joined.\n", clean(listed(host.Voters))+map[bool]string{true: " has", false: " have"}[len(host.Voters) == 1])

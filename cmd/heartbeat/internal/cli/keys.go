@@ -38,12 +38,12 @@ func (a *app) keysCmd() *cli.Command {
 					"member is down or cannot save its keyring, it stops at a safe point and exits with 1.\n" +
 					"Run it again on any node to resume. The new key is encrypted with the old one, so\n" +
 					"this does not help against somebody who has the old key and listens.",
-				Flags:  []cli.Flag{&cli.BoolFlag{Name: "force", Usage: "skip members that are down; they then need a copy of the keyring"}},
+				Flags:  []cli.Flag{&cli.BoolFlag{Name: "force", Usage: "skip members that are down; they then need an invitation, or a copy of the keyring"}},
 				Action: a.ask(a.rotateKey),
 			},
 			{
 				Name: "install", Usage: "add a key, which then decrypts but does not encrypt yet", ArgsUsage: "[FILE]",
-				Description: "The base64 key comes from FILE, or from standard input when FILE is missing or -.\nIt is never an argument, since others could read it in the list of processes.",
+				Description: "The base64 key comes from FILE, or from standard input when FILE is missing or -.\nIt is never an argument, since others could read it in the list of processes,\nand it is not sent in plain HTTP to another host.",
 				Action:      a.installKey,
 			},
 			{
@@ -72,7 +72,7 @@ func (a *app) rotateKey(ctx context.Context, c *cli.Command, api *httpapi.Client
 		text += "removed " + clean(strings.Join(r.Retired, ", ")) + "\n"
 	}
 	if len(r.NeedKeyring) > 0 {
-		text += "copy this node's keyring file to these hosts before they start, or they cannot rejoin: " +
+		text += "copy this node's keyring file to these hosts or invite them again, or they cannot rejoin: " +
 			clean(strings.Join(r.NeedKeyring, ", ")) + "\n"
 	}
 	return a.print(text)

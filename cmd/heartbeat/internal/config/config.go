@@ -5,7 +5,7 @@
 // the reference page all derive from it.
 //
 // Secrets are never settings. Keys and tokens are given only as file paths, because other users of the host can read
-// flags and variables.
+// flags and variables. An invitation's code may be there, because it is soon spent.
 package config
 
 import (
@@ -35,10 +35,12 @@ type Settings struct {
 	KeyringPath string
 	// OwnKeyring says that no setting names KeyringPath, so the founder of a cluster generates the file.
 	OwnKeyring bool
-	// SharedKeyringPath is set with OwnKeyring. It is the default keyring of this user's agents without a data_dir.
-	// With CopiesSharedKey, a missing KeyringPath begins as a copy of it.
-	SharedKeyringPath string
-	CopiesSharedKey   bool
+	// Invitation is the code with which the agent fetches its cluster's key, or nil. It is not a setting, so it is never
+	// shown.
+	Invitation *gossip.InvitationCode
+	// StateDir is this user's state directory, if a default of these settings is in it or depends on it, and the user
+	// can write to it. The system's agent has none.
+	StateDir string
 	// API is the local HTTP API.
 	API API
 	// DNS is the name server for services and members.

@@ -18,8 +18,8 @@ const (
 	LeadPrefix  = "HEARTBEAT_LEAD_"
 )
 
-// cliVariables belong to the command line tool, which shares the prefix.
-var cliVariables = []string{"HEARTBEAT_CONFIG", "HEARTBEAT_ADDRESS", "HEARTBEAT_TOKEN_FILE", "HEARTBEAT_TASKS_WATCHDOG"}
+// cliVariables have the prefix, but are no settings.
+var cliVariables = []string{"HEARTBEAT_CONFIG", "HEARTBEAT_ADDRESS", "HEARTBEAT_TOKEN_FILE", "HEARTBEAT_TASKS_WATCHDOG", InvitationVariable}
 
 // environment reads the settings among the variables of a process. A file of
 // variables that no shell has read, such as that of docker run --env-file, may have

@@ -3,31 +3,36 @@
 package config
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"heartbeat/gossip"
 )
 
 func TestDefaultFiles(t *testing.T) {
 	const state, key = "HOME/.local/state/heartbeat", "/" + OwnKeyringName
+	ofHost := state + "/nodes/" + gossip.LAN().Name
 	for _, tc := range []struct {
 		settings, exists string
 		dataDir, keyring string
-		copied           bool
+		saved            Saved
 	}{
-		{"", "", state, state + key, true},
-		{"data_dir= encryption.keyring=", "", state, state + key, true},
-		{"data_dir=None encryption.keyring=none", "", "", "", false},
-		{"data_dir=none", "", "", state + "/" + SharedKeyringName, false},
-		{"node.name=other", "", state + "/nodes/other", state + "/nodes/other" + key, true},
-		{"node.name=former", "", state, state + key, true},
-		{"node.name=former", state + "/nodes/former", state + "/nodes/former", state + "/nodes/former" + key, true},
-		{"data_dir=HOME/d", "", "HOME/d", "HOME/d" + key, false},
-		{"data_dir=HOME/d cluster.seeds=localhost,10.0.0.1", "", "HOME/d", "HOME/d" + key, false},
-		{"data_dir=HOME/d cluster.seeds=localhost,[::1]:7947", "", "HOME/d", "HOME/d" + key, true},
-		{"data_dir=HOME/d network.bind=127.0.0.2", "", "HOME/d", "HOME/d" + key, true},
+		{"", "", state, state + key, Saved{}},
+		{"data_dir= encryption.keyring=", "", state, state + key, Saved{}},
+		{"data_dir=None encryption.keyring=none", "", "", "", Saved{}},
+		{"node.name=other", "", state + "/nodes/other", state + "/nodes/other" + key, Saved{Node: "former"}},
+		{"node.name=former", "", state, state + key, Saved{Node: "former"}},
+		{"node.name=former", state + "/nodes/former", state + "/nodes/former", state + "/nodes/former" + key, Saved{Node: "former"}},
+		{"data_dir=HOME/d", "", "HOME/d", "HOME/d" + key, Saved{}},
+		// The host was renamed, or shares its home with another.
+		{"", "", state, state + key, Saved{Node: "former"}},
+		{"", "", ofHost, ofHost + key, Saved{Node: "other", Elsewhere: true}},
+		{"", "", state, state + key, Saved{Node: gossip.LAN().Name + ".example", Elsewhere: true}},
+		{"node.keep_name=true", "", state, state + key, Saved{Node: "other", Elsewhere: true}},
 	} {
 		home := t.TempDir()
 		expand := func(text string) string { return strings.ReplaceAll(text, "HOME", home) }
@@ -38,7 +43,7 @@ func TestDefaultFiles(t *testing.T) {
 		}
 		s, err := Resolve(Sources{
 			Env: []string{"HOME=" + home, "XDG_STATE_HOME=relative"}, Flags: set(t, strings.Fields(expand(tc.settings))...),
-			SavedName: func(string) string { return "former" },
+			Saved: func(dir string) Saved { return map[string]Saved{expand(state): tc.saved}[dir] },
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -46,8 +51,26 @@ func TestDefaultFiles(t *testing.T) {
 		if s.DataDir != expand(tc.dataDir) || s.KeyringPath != expand(tc.keyring) {
 			t.Errorf("%q: data_dir is %q and the keyring %q; want %q and %q", tc.settings, s.DataDir, s.KeyringPath, tc.dataDir, tc.keyring)
 		}
-		if s.CopiesSharedKey != tc.copied {
-			t.Errorf("%q: the shared key is copied: %t", tc.settings, s.CopiesSharedKey)
+	}
+}
+
+// The unit sets no data_dir, so its agent and the commands agree. That of 0.13.0 did, and its directory stays in use.
+func TestUserUnitUsesTheStateDirectory(t *testing.T) {
+	if unit, err := os.ReadFile("../../../../scripts/package/heartbeat-user.service"); err != nil || strings.Contains(string(unit), "DATA_DIR") {
+		t.Errorf("the unit sets data_dir, or cannot be read: %v", err)
+	}
+	for _, inUse := range []string{".config/heartbeat", ".local/state/heartbeat"} {
+		home := t.TempDir()
+		dir, file := filepath.Join(home, inUse), filepath.Join(home, ".config/heartbeat/agent.yaml")
+		err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.MkdirAll(filepath.Join(dir, "nodes/db"), 0o700),
+			os.WriteFile(file, []byte("node: {name: db}\n"), 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := Resolve(Sources{File: file, Env: []string{"HOME=" + home},
+			Saved: func(in string) Saved { return map[string]Saved{dir: {Node: "db"}}[in] }})
+		if err != nil || s.DataDir != dir {
+			t.Errorf("with state in %s: %v, %v", inUse, s, err)
 		}
 	}
 }

@@ -29,6 +29,7 @@ type Host struct {
 	Owner               account.Account // the agent's user
 
 	Name, Bind    string // empty: the default
+	Cluster       string
 	Seeds, Voters []string
 	Keyring       []byte
 }
@@ -50,7 +51,7 @@ func (h *Host) Settings() (*config.Settings, error) {
 // Write creates the files. An error that matches fs.ErrExist means that the host is already set up. After any error
 // nothing has changed. The configuration is written last, so that an agent never starts with half of the files.
 func (h *Host) Write() (err error) {
-	if err := h.checkUnconfigured(); err != nil {
+	if err := h.CheckNew(); err != nil {
 		return err
 	}
 	if err := checkKeyring(h.Keyring); err != nil {
@@ -65,7 +66,7 @@ func (h *Host) Write() (err error) {
 		}
 	}()
 	if err := h.createForAgent(h.KeyringFile(), h.Keyring); errors.Is(err, fs.ErrExist) {
-		return refusal(h.KeyringFile() + " already exists and was not changed. If this host does not need that key, move the file away and try again")
+		return h.keyringExists()
 	} else if err != nil {
 		return err
 	}
@@ -82,6 +83,24 @@ func (h *Host) Write() (err error) {
 		return fmt.Errorf("cannot write the configuration: %w", err)
 	}
 	return nil
+}
+
+// CheckNew returns the errors of Write that are known beforehand.
+func (h *Host) CheckNew() error {
+	if err := h.checkUnconfigured(); err != nil {
+		return err
+	}
+	if _, err := os.Stat(h.DataDir); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s does not exist: run systemd-tmpfiles --create heartbeat.conf", h.DataDir)
+	}
+	if _, err := os.Lstat(h.KeyringFile()); err == nil {
+		return h.keyringExists()
+	}
+	return nil
+}
+
+func (h *Host) keyringExists() error {
+	return refusal(h.KeyringFile() + " already exists and was not changed. If this host does not need that key, move the file away and try again")
 }
 
 type refusal string
@@ -122,9 +141,6 @@ func checkKeyring(data []byte) error {
 // owns the directory and could swap a path for a link to any other file.
 func (h *Host) createForAgent(path string, data []byte) error {
 	f, err := os.CreateTemp(h.DataDir, ".init.*")
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s does not exist: run systemd-tmpfiles --create heartbeat.conf", h.DataDir)
-	}
 	if err == nil {
 		defer os.Remove(f.Name())
 		_, err = f.Write(data)
@@ -157,6 +173,10 @@ func (h *Host) configText() string {
 	write(h.Name != "", "", "node", "name", h.Name)
 	write(h.Bind != "", "", "network", "bind", h.Bind)
 	write(len(h.Seeds) > 0, "", "cluster", "seeds", h.Seeds)
+	if h.Cluster != "" { // only an invitation brings it, so it follows the seeds
+		name, _ := json.Marshal(h.Cluster)
+		fmt.Fprintf(&b, "  name: %s\n", name)
+	}
 	write(len(h.Voters) > 0, "# Used once. Change the voters later with heartbeat lead voters.\n", "voters", "bootstrap", h.Voters)
 	fmt.Fprintf(&b, `data_dir: %s
 encryption:

@@ -120,7 +120,7 @@ func (c *collector) addJSON(name string, v any) {
 func (c *collector) configuration(src Sources) {
 	s := src.Settings
 	var shown bytes.Buffer
-	err := config.Show(&shown, s)
+	err := config.Show(&shown, s.List())
 	c.add("settings.txt", shown.Bytes(), err)
 	c.secrets.fromEnvironment(src.Env)
 	paths := append([]string{s.KeyringPath, s.API.TokenFile, s.API.TLSKey}, src.SecretFiles...)

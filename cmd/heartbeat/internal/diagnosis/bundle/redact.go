@@ -33,7 +33,7 @@ var (
 	// opaque are the keys below which users choose the keys too.
 	opaque = []string{"headers", "env", "body", "tags"}
 
-	secretName = usertext.Pattern(`(?i)pass(w|phr|$)|_pwd|secret|token|key$|credential|auth($|oriz)|cookie|signature`)
+	secretName = usertext.Pattern(`(?i)pass(w|phr|$)|_pwd|secret|token|key$|credential|auth($|oriz)|cookie|signature|_invite$`)
 	word       = usertext.Pattern(`[\w+.~%-]{8,}`)
 	base64Word = usertext.Pattern(`[\w+/=.~-]{16,}`)
 	digit      = usertext.Pattern(`\d`)

@@ -201,7 +201,7 @@ func TestAgentCannotJoin(t *testing.T) {
 		wantThere    []string
 	}{
 		{"another key", []string{"ENCRYPTION_KEYRING=" + ring}, []string{"ENCRYPTION_KEYRING=" + other}, "",
-			[]string{"another encryption key", "copy its keyring", "--keyring FILE"}, []string{"no installed keys could decrypt"}},
+			[]string{"another encryption key", "heartbeat invite", "--invite CODE"}, []string{"no installed keys could decrypt"}},
 		{"no key, they have one", []string{"ENCRYPTION_KEYRING=" + ring}, []string{"ENCRYPTION_KEYRING=none"}, "",
 			[]string{"give this node the cluster's keyring"}, []string{"not encrypted"}},
 		{"a key, they have none", []string{"ENCRYPTION_KEYRING=none"}, []string{"ENCRYPTION_KEYRING=" + ring}, "",

@@ -3,15 +3,12 @@
 package e2e
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 )
 
@@ -29,14 +26,14 @@ func (a *agent) prints(part string, args ...string) func() error {
 	}
 }
 
-// The README's agents start at once, so each may be the one that generates the key.
+// The README's agents start at once, so each may be the first.
 func TestFirstUseNeedsNoKey(t *testing.T) {
 	t.Parallel()
 	for _, defaultDataDir := range []bool{false, true} {
 		state, port := t.TempDir(), testport.Reserve(t, "127.0.0.1")
 		var agents []*agent
 		for i := range 3 {
-			a := newAgent(t, fmt.Sprint("n", i+1), fmt.Sprint("CLUSTER_SEEDS=127.0.0.1:", port))
+			a := newNeighbor(t, fmt.Sprint("n", i+1), fmt.Sprint("CLUSTER_SEEDS=127.0.0.1:", port))
 			a.env = append(a.env, "XDG_STATE_HOME="+state)
 			if i == 0 {
 				a.env = append(a.env, fmt.Sprint("HEARTBEAT_NETWORK_PORT=", port))
@@ -66,8 +63,8 @@ func TestFirstUseNeedsNoKey(t *testing.T) {
 
 func TestRotationLeavesTheUsersOtherClustersAlone(t *testing.T) {
 	t.Parallel()
-	agents := startCluster(t, 2, "DATA_DIR=")
-	trial := newAgent(t, "trial", "DATA_DIR=")
+	agents := startCluster(t, 2, "DATA_DIR=", "ENCRYPTION_KEYRING=")
+	trial := newNeighbor(t, "trial", "DATA_DIR=")
 	trial.start()
 	if out, status := trial.command("keys", "rotate"); status != 0 {
 		t.Fatal(out)
@@ -85,11 +82,10 @@ func TestStrangerIsKeptOut(t *testing.T) {
 	mine := newAgent(t, "mine")
 	seed := mine.start().Advertise
 
-	other := newAgent(t, "other")
-	other.env = append(other.env, "XDG_STATE_HOME="+t.TempDir())
+	other := newHost(t, "other")
 	other.start()
 	out, status := other.command("join", seed)
-	wantIn(t, out, "another encryption key", "copy its keyring", "--keyring FILE")
+	wantIn(t, out, "another encryption key", "heartbeat invite", "--invite CODE")
 	if status != 1 {
 		t.Errorf("join exits with %d", status)
 	}
@@ -128,9 +124,9 @@ func TestMemberOfAClusterNeedsItsKey(t *testing.T) {
 		}
 	}
 
-	sharedKeyring(t) // as a trial on this host leaves it
-	wantIn(t, newAgent(t, "n1", "DATA_DIR="+former.home).fails(), "has no key")
-	wantIn(t, newAgent(t, "n3", "DATA_DIR=", "NETWORK_BIND=0.0.0.0", "CLUSTER_SEEDS=192.0.2.1").fails(), "has no key")
+	neighbor := newNeighbor(t, "neighbor").start().Advertise
+	wantIn(t, newNeighbor(t, "n1", "DATA_DIR="+former.home, "CLUSTER_SEEDS="+neighbor).fails(), "has no key")
+	wantIn(t, newNeighbor(t, "n3", "DATA_DIR=", "NETWORK_BIND=0.0.0.0", "CLUSTER_SEEDS=192.0.2.1").fails(), "has no key")
 }
 
 func TestChangesSurviveARestartByDefault(t *testing.T) {
@@ -184,15 +180,15 @@ func TestReplacedKeyringIsReported(t *testing.T) {
 
 func TestSecondAgentIsToldWhichKeyToUse(t *testing.T) {
 	t.Parallel()
-	for firsts, want := range map[string]string{"": sharedKeyring(t), "none": "none", keyring(t): "KEYRING_OF_FIRST_AGENT"} {
+	for _, firsts := range []string{"", "none", keyring(t)} {
 		first := newAgent(t, "first", "ENCRYPTION_KEYRING="+firsts)
 		first.start()
-		// This agent has a key of its own, as after any start with a data_dir beyond loopback.
-		second := newAgent(t, "second", "API_ADDRESS="+first.api)
-		if err := os.Rename(keyring(t), filepath.Join(second.home, config.OwnKeyringName)); err != nil {
-			t.Fatal(err)
+		advice := newNeighbor(t, "second", "API_ADDRESS="+first.api).fails()
+		if wantIn(t, advice, " --join "); firsts != "" {
+			wantIn(t, advice, " --keyring "+firsts+" ")
+		} else if strings.Contains(advice, "--keyring") {
+			t.Errorf("a neighbor needs no keyring:\n%s", advice)
 		}
-		wantIn(t, second.fails(), " --keyring "+want+" ")
 	}
 }
 
@@ -202,24 +198,10 @@ func TestConfigCheckKnowsThatTheKeyCannotBeSaved(t *testing.T) {
 	if err := os.Symlink("unmounted/state", filepath.Join(state, "heartbeat")); err != nil { // even root cannot save there
 		t.Fatal(err)
 	}
-	a := newAgent(t, "n1", "DATA_DIR=none")
+	a := newNeighbor(t, "n1", "DATA_DIR=")
 	a.env = append(a.env, "XDG_STATE_HOME="+state)
 	if _, errs, status := heartbeat(t, a.env, "config", "check", os.DevNull); status != 2 {
 		t.Errorf("config check exits with %d: %s", status, errs)
 	}
-	wantIn(t, a.fails(), "cannot save a new key")
-}
-
-func TestConfigCheckReadsTheKeyThatANewAgentWouldCopy(t *testing.T) {
-	t.Parallel()
-	shared := sharedKeyring(t)
-	file := filepath.Join(t.TempDir(), "agent.yaml")
-	if err := errors.Join(os.WriteFile(shared, []byte("["), 0o600), os.WriteFile(file, []byte("node: {name: n1}\n"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	out, errs, status := heartbeat(t, []string{"XDG_STATE_HOME=" + envtest.StateHome(t)}, "config", "check", file)
-	if status == 0 {
-		t.Errorf("the check passes: %s", out)
-	}
-	wantIn(t, out+errs, shared)
+	wantIn(t, a.fails(), "cannot use the data directory")
 }

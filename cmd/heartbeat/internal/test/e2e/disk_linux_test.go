@@ -49,9 +49,9 @@ func TestFullDisk(t *testing.T) {
 	fill()
 	seed := newAgent(t, "n1")
 	info := seed.start()
-	a := newAgent(t, "n2", "DATA_DIR="+dir, "CLUSTER_SEEDS="+info.Advertise)
-	wantIn(t, a.fails(), "cannot save a new key", "no space left on device")
-	a.givenKey = true
+	a := newAgent(t, "n2", "DATA_DIR="+dir, "CLUSTER_SEEDS="+info.Advertise, "ENCRYPTION_KEYRING=")
+	wantIn(t, a.fails(), "cannot save the cluster's key", "no space left on device")
+	a.set("ENCRYPTION_KEYRING=" + sharedKeyring(t))
 	a.start()
 	eventually(t, a.sees(2, 0, 0))
 	eventually(t, func() error { return contains(a.output(), "cannot save the known members") })

@@ -29,6 +29,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
 	"heartbeat/gossip"
+	"heartbeat/gossip/diskfile/atomicfile"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/simulator/testtier"
 	"heartbeat/simulator/testtier/racefree"
@@ -162,14 +163,12 @@ func newAgent(t *testing.T, name string, env ...string) *agent {
 	return a
 }
 
-// sharedKeyring returns the file with the key that the test's agents have by default.
+// sharedKeyring returns the file with the key that the test's agents have unless they set encryption.keyring. An empty
+// value leaves the key to the agent.
 func sharedKeyring(t *testing.T) string {
 	t.Helper()
-	path := filepath.Join(envtest.StateHome(t), "heartbeat", config.SharedKeyringName)
+	path := filepath.Join(envtest.StateHome(t), "test-keyring.json")
 	key, err := gossip.GenerateKey(256)
-	if err == nil {
-		err = os.MkdirAll(filepath.Dir(path), 0o700)
-	}
 	if err == nil {
 		_, err = gossip.CreateKeyring(path, key)
 	}
@@ -179,6 +178,26 @@ func sharedKeyring(t *testing.T) string {
 	return path
 }
 
+// copyKey gives a new data directory the test's key as its own, so that agents need no order and no invitation. It
+// reports whether the agent will find a key there, or is meant to have another.
+func (a *agent) copyKey() bool {
+	dir := ""
+	for _, variable := range a.env {
+		if strings.HasPrefix(variable, "HEARTBEAT_ENCRYPTION_KEYRING=") {
+			return true
+		}
+		if value, found := strings.CutPrefix(variable, "HEARTBEAT_DATA_DIR="); found {
+			dir = value
+		}
+	}
+	key, err := os.ReadFile(sharedKeyring(a.t))
+	if err != nil || !filepath.IsAbs(dir) {
+		return false
+	}
+	err = atomicfile.Create(filepath.Join(dir, config.OwnKeyringName), key, 0o600)
+	return err == nil || errors.Is(err, os.ErrExist)
+}
+
 // run starts the process without waiting for anything.
 func (a *agent) run(args ...string) {
 	a.t.Helper()
@@ -186,7 +205,7 @@ func (a *agent) run(args ...string) {
 	a.cmd.Env = a.env
 	// The operator gives the key to an earlier release or another host, and an upgrade keeps that. a.env overrides it.
 	a.givenKey = a.givenKey || a.binary != program
-	if a.givenKey {
+	if a.givenKey || !a.copyKey() {
 		a.cmd.Env = append([]string{"HEARTBEAT_ENCRYPTION_KEYRING=" + sharedKeyring(a.t)}, a.env...)
 	}
 	a.cmd.Stdout, a.cmd.Stderr = a, a

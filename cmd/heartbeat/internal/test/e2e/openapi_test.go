@@ -55,6 +55,8 @@ func TestResponsesMatchOpenAPI(t *testing.T) {
 	post("/v1/leads/voters", `{"names": ["n1"], "new": true, "lease": "3s"}`)
 	leader := api.stream(n1, "POST /v1/leads/db/hold", `{}`)
 	post("/v1/join", fmt.Sprintf(`{"seeds": [%q]}`, api.call(n2, "GET /v1/info", "", 200)["advertise"]))
+	invitation := api.call(n2, "POST /v1/invitations", `{"uses": 2, "for_ms": 60000}`, 200)
+	post("/v1/invitations/redeem", fmt.Sprintf(`{"seeds": [%q], "code": %q}`, invitation["address"], invitation["code"]))
 	post("/v1/reload", `{}`)
 	post("/v1/keys", `{"action": "install", "key": "EBESExQVFhcYGRobHB0eHw=="}`)
 	get("/v1/keys/cluster")

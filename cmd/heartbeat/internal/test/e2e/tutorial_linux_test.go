@@ -80,9 +80,6 @@ func bootShopHosts(t *testing.T) (hosts []*shopHost, client string) {
 	}
 	for _, h := range hosts {
 		h.awaitBoot()
-		key := h.sh(`ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519 && ssh-keyscan 10.0.0.1 >/root/.ssh/known_hosts 2>/dev/null
-			cat /root/.ssh/id_ed25519.pub`)
-		hosts[0].sh("echo '" + key + "' >>/root/.ssh/authorized_keys")
 	}
 	return hosts, client
 }
@@ -149,19 +146,30 @@ func TestTutorial(t *testing.T) {
 	hereDocument := regexp.MustCompile(`(?s)<<'?END'?\n.*?\nEND`)
 	commands := map[string]int{}
 	var checks []tutorialBlock
-	printed := ""
+	var setup []tutorialBlock
 	for _, b := range tutorialBlocks(t) {
 		if b.language == "console" {
 			checks = append(checks, b)
-			continue
+		} else {
+			setup = append(setup, b)
 		}
-		if strings.Contains(b.body, "init --join") {
-			wantIn(t, printed, b.body)
-		}
-		each(b, func(h *shopHost) {
+	}
+	invitation := ""
+	for _, h := range hosts { // the first host is complete before the others begin
+		for _, b := range setup {
+			if !slices.Contains(b.hosts, h.name) {
+				continue
+			}
+			if start, invited := strings.CutSuffix(b.body, "CODE\n"); invited {
+				wantIn(t, invitation, start)
+				b.body = invitation
+			}
 			commands[h.name] += len(regexp.MustCompile(`\n|;|&&`).FindAllString(hereDocument.ReplaceAllString(b.body, ""), -1))
-			printed = h.sh("set -e; cd /root; " + b.body)
-		})
+			if printed := h.sh("set -e; cd /root; " + b.body); strings.HasPrefix(b.body, "heartbeat invite") {
+				invitation = strings.TrimSpace(printed) + "\n"
+				commands[h.name]-- // the tutorial counts it apart
+			}
+		}
 	}
 	for _, b := range checks {
 		each(b, func(h *shopHost) { h.follow(b.body) })

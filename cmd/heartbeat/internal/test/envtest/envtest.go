@@ -33,8 +33,8 @@ var (
 	homes = map[string]*stateHome{} // guarded by mu
 )
 
-// StateHome returns a value for XDG_STATE_HOME that a test shares with its running subtests. Their agents then share
-// a generated key, as those of one user do.
+// StateHome returns a value for XDG_STATE_HOME that a test shares with its running subtests. Their agents are then
+// those of one user.
 func StateHome(t *testing.T) string {
 	t.Helper()
 	test, _, _ := strings.Cut(t.Name(), "/")

@@ -1,0 +1,90 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/gossip/diskfile/atomicfile"
+)
+
+// The default data directory follows the node's name, so a node that gets another name starts in an empty one. Nothing
+// shows whether it is the same node or the founder of another cluster. It therefore takes no state for its own, but
+// gets copies of the files that hold acknowledged changes. Loading them reports what is lost, as for any other node's.
+
+// Saved implements config.Sources.Saved.
+func Saved(dataDir string) config.Saved {
+	last := lastIdentity(dataDir)
+	moved := last.Place != placeOf(dataDir) || !isOnThisHost(last.Addr.Addr())
+	return config.Saved{Node: SavedName(dataDir), Cluster: readInvited(dataDir).Cluster, Elsewhere: last.Place != "" && moved}
+}
+
+// predecessor returns the directory of the stopped node that this one replaces, and whether that ran on this machine.
+func predecessor(s *config.Settings) (dir string, here bool) {
+	namedAfterHost := s.Origin("node.name") == "default"
+	var latest fs.FileInfo
+	for _, other := range s.DefaultDataDirs() {
+		last := lastIdentity(other)
+		sameMachine := last.Place == placeOf(other)
+		sameAddress := sameMachine && int(last.Addr.Port()) == s.Gossip.Port && s.MayAdvertise(last.Addr.Addr()) &&
+			isOnThisHost(last.Addr.Addr())
+		ofHost := namedAfterHost && other == s.StateDir // a host with a new name and address, or a machine image
+		info, err := os.Stat(filepath.Join(other, identityKind))
+		if err != nil || (!sameAddress && !ofHost) || Running(other) {
+			continue
+		}
+		if latest == nil || info.ModTime().After(latest.ModTime()) {
+			dir, here, latest = other, sameMachine, info
+		}
+	}
+	return dir, here
+}
+
+// succeedPredecessor prepares a default data directory in which no agent has run.
+func (a *agent) succeedPredecessor(ctx context.Context) error {
+	s := a.settings
+	if !s.DefaultDataDir || !isMissing(a.dir.file(identityKind)) {
+		return nil
+	}
+	former, here := predecessor(s)
+	if former == "" {
+		return nil
+	}
+	var names []string
+	if here {
+		names = []string{servicesName, "board", "tags"}
+	}
+	// An agent with a seed on another host founds no cluster, so it cannot give a second one the same key.
+	_, joins := remoteSeed(ctx, s)
+	newCode := s.Invitation != nil && !slices.Contains(readInvited(former).Redeemed, s.Invitation.ID())
+	switch {
+	case !s.OwnKeyring || !WasMember(former) || newCode:
+	case joins:
+		names = append(names, invitedKind, config.OwnKeyringName)
+	case here && len(s.Seeds) == 0:
+		note := fmt.Sprintf("the members and the key of the node's former name are in %s\n", former)
+		if err := atomicfile.Write(asideName(a.dir.file(snapshotName)), []byte(note), 0o600); err != nil {
+			return dataDirError(s.DataDir, err)
+		}
+	}
+	for _, name := range names {
+		data, err := readBounded(filepath.Join(former, name), maxKeptBytes)
+		if err == nil {
+			err = atomicfile.Create(a.dir.file(name), data, 0o600)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) {
+			return fmt.Errorf("cannot copy the state of this node's former name: %w", err)
+		}
+	}
+	if here {
+		a.log.Warn().Str("former_data_dir", former).Str("former_name", SavedName(former)).
+			Msg("another node has run here; if this is that node under a new name, set data_dir to its directory to keep its state")
+	}
+	a.settings = s.WithSavedCluster(readInvited(s.DataDir).Cluster)
+	return nil
+}

@@ -1,0 +1,292 @@
+//go:build unix
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/gossip"
+)
+
+// newHost prepares an agent with the default keyring that shares no file with another.
+func newHost(t *testing.T, name string, env ...string) *agent {
+	a := newAgent(t, name, append([]string{"ENCRYPTION_KEYRING="}, env...)...)
+	a.env = append(a.env, "XDG_STATE_HOME="+t.TempDir())
+	return a
+}
+
+func (a *agent) awaitReady() {
+	a.t.Helper()
+	eventually(a.t, func() error {
+		info, err := a.client.Info(a.t.Context())
+		if err == nil && !info.Ready {
+			err = fmt.Errorf("%s is not ready: %s", a.name, info.ReadyReason)
+		}
+		return err
+	})
+}
+
+// invite returns the agent's flags from the printed line.
+func (a *agent) invite(flags ...string) []string {
+	a.t.Helper()
+	a.awaitReady()
+	out, errs, status := heartbeat(a.t, nil, append([]string{"--address", a.api, "invite"}, flags...)...)
+	line, found := strings.CutPrefix(out, "heartbeat agent ")
+	if status != 0 || !found || strings.Count(out, "\n") != 1 {
+		a.t.Fatalf("invite exits with %d: %s%s", status, out, errs)
+	}
+	return strings.Fields(line)
+}
+
+// repair runs `heartbeat join` with the flags of an invitation.
+func (a *agent) repair(invited []string) (output string, status int) {
+	return a.command(append([]string{"join"}, invited[1:]...)...)
+}
+
+func (a *agent) halt() {
+	a.t.Helper()
+	if err := a.stop(); err != nil {
+		a.t.Fatal(err)
+	}
+}
+
+// keyID returns the ID of the running agent's primary key.
+func (a *agent) keyID() (id string) {
+	a.t.Helper()
+	eventually(a.t, func() error {
+		keys, err := a.client.Keys(a.t.Context())
+		if err == nil {
+			id = keys[0].ID
+		}
+		return err
+	})
+	return id
+}
+
+// formerKeyIDs returns the IDs of the primary keys that the agent has kept aside.
+func (a *agent) formerKeyIDs() (ids []string) {
+	files, _ := filepath.Glob(filepath.Join(a.home, config.OwnKeyringName+".replaced-*"))
+	for _, file := range files {
+		ring, err := gossip.LoadKeyring(file)
+		if err != nil {
+			a.t.Fatal(err)
+		}
+		ids = append(ids, ring.List()[0].ID)
+	}
+	return ids
+}
+
+func TestAnyMemberInvitesAHost(t *testing.T) {
+	t.Parallel()
+	ring := keyring(t)
+	n1 := newHost(t, "n1", "CLUSTER_NAME=shop", "ENCRYPTION_KEYRING="+ring)
+	n2, n3 := newHost(t, "n2"), newHost(t, "n3")
+	n1.start()
+	first := n1.invite()
+	n2.run(first...)
+	eventually(t, n1.sees(2, 0, 0))
+	eventually(t, n1.logged("`heartbeat invite`", "POST /v1/invitations", `"newcomer":"n2"`))
+	n2.awaitReady()
+
+	refusal := newHost(t, "n4").fails(first...)
+	wantIn(t, refusal, "the invitation was refused", "spent or expired", "heartbeat invite")
+
+	var parts struct{ Command, Address, Code string }
+	out, _ := n2.command("invite", "-o", "json")
+	if err := json.Unmarshal([]byte(out), &parts); err != nil {
+		t.Fatal(out)
+	}
+	n3.env = append(n3.env, "HEARTBEAT_INVITE="+parts.Code)
+	n3.run("--join", parts.Address)
+	eventually(t, n1.sees(3, 0, 0))
+	eventually(t, n3.sees(3, 0, 0))
+
+	// The first command line restarts a host, and so does none.
+	for _, flags := range [][]string{first, nil} {
+		n2.halt()
+		eventually(t, n1.sees(2, 0, 1))
+		n2.run(flags...)
+		eventually(t, n1.sees(3, 0, 0))
+		eventually(t, n2.sees(3, 0, 0))
+	}
+	shown, _, _ := heartbeat(t, n2.env, "config", "show")
+	wantIn(t, strings.Join(strings.Fields(shown), " "), "cluster.name shop invitation")
+
+	var keys []string
+	if data, err := os.ReadFile(ring); err != nil || json.Unmarshal(data, &keys) != nil {
+		t.Fatal(err)
+	}
+	logs := n1.output() + n2.output() + n3.output() + refusal
+	for _, secret := range []string{keys[0], first[3], parts.Code} {
+		if strings.Contains(logs, secret) {
+			t.Errorf("a log has the secret %s", secret)
+		}
+	}
+	if copies, _ := filepath.Glob(filepath.Join(n1.home, "*keyring*")); copies != nil {
+		t.Errorf("the given keyring was copied to %s", copies)
+	}
+}
+
+func TestNewcomerWaitsForItsSeed(t *testing.T) {
+	t.Parallel()
+	n1, n2 := newHost(t, "n1"), newHost(t, "n2")
+	seed := n1.start().Advertise
+	seeds := filepath.Join(t.TempDir(), "seeds")
+	if err := os.WriteFile(seeds, []byte("127.0.0.1:1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n2.run("--join", "file:"+seeds, "--invite", n1.invite()[3])
+	eventually(t, n2.logged("cannot redeem the invitation yet"))
+	if err := os.WriteFile(seeds, []byte(seed), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, n1.sees(2, 0, 0))
+}
+
+// The newcomer has got the grant, and has not saved it.
+func TestInterruptedNewcomerKeepsItsUse(t *testing.T) {
+	t.Parallel()
+	n1, n2 := newHost(t, "n1", "CLUSTER_NAME=shop"), newHost(t, "n2")
+	n1.start()
+	invited := n1.invite()
+	wantIn(t, n2.fails(append(invited, "--set", "cluster.name=other")...), `the invitation is to cluster "shop"`)
+	wantIn(t, newHost(t, "n3").fails(invited...), "refused")
+	n2.run(invited...)
+	eventually(t, n1.sees(2, 0, 0))
+}
+
+func TestPortAnswersAsBeforeWithoutAnInvitation(t *testing.T) {
+	t.Parallel()
+	n1 := newHost(t, "n1")
+	addr := n1.start().Advertise
+	answer := func() string {
+		conn, err := net.Dial("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		fmt.Fprint(conn, "\x16\x03\x01\x00\x04\xff\x00\x00\x00")
+		text, _ := io.ReadAll(conn)
+		return string(text)
+	}
+	const refusal = "message type 22 is not valid"
+	wantIn(t, answer(), refusal)
+	invited := n1.invite()
+	if got := answer(); strings.Contains(got, refusal) {
+		t.Errorf("with an open invitation, the answer is %q", got)
+	}
+	newHost(t, "n2").run(invited...)
+	eventually(t, n1.sees(2, 0, 0))
+	wantIn(t, answer(), refusal)
+}
+
+func TestRebuiltHostIsReportedAndRepaired(t *testing.T) {
+	t.Parallel()
+	for _, cluster := range []string{"", "shop"} {
+		t.Run("cluster="+cluster, func(t *testing.T) {
+			t.Parallel()
+			n1, n2, n3 := newHost(t, "n1", "PROFILE=local", "CLUSTER_NAME="+cluster), newHost(t, "n2", "PROFILE=local"), newHost(t, "n3", "PROFILE=local")
+			n1.start()
+			invited := n1.invite("--uses", "2")
+			n2.run(invited...)
+			n3.run(invited...)
+			for _, a := range []*agent{n1, n2, n3} {
+				eventually(t, a.sees(3, 0, 0))
+			}
+			n3.halt() // it is nobody's seed, and has not failed
+			n3.home = t.TempDir()
+			n3.env = append(n3.env, "HEARTBEAT_DATA_DIR="+n3.home)
+			n3.start()
+			generated := n3.keyID()
+			eventually(t, n2.reports("other_key"))
+			eventually(t, n3.reports("other_key_peers"))
+			for _, a := range []*agent{n2, n3} {
+				out, _ := a.command("status", "-o", "json")
+				wantIn(t, out, "`heartbeat invite`", "`heartbeat join ADDRESS --invite CODE`")
+			}
+
+			if out, status := n3.repair(n2.invite()); status != 0 {
+				t.Fatalf("join exits with %d: %s", status, out)
+			}
+			for _, a := range []*agent{n1, n2, n3} {
+				eventually(t, a.sees(3, 0, 0))
+				eventually(t, a.reports())
+			}
+			if former := n3.formerKeyIDs(); len(former) != 1 || former[0] != generated {
+				t.Errorf("it has kept the keys %s, want %s", former, generated)
+			}
+			n3.halt()
+			n3.start()
+			eventually(t, n3.sees(3, 0, 0))
+		})
+	}
+}
+
+func TestInvitationTakesNoMemberFromItsCluster(t *testing.T) {
+	t.Parallel()
+	n1, n2, other := newHost(t, "n1"), newHost(t, "n2"), newHost(t, "other")
+	n1.start()
+	other.start()
+	n2.run(n1.invite()...)
+	eventually(t, n2.sees(2, 0, 0))
+	key, invited := n2.keyID(), other.invite()
+
+	// A stranger that keeps trying does not alarm the cluster.
+	stranger := newAgent(t, "stranger", "CLUSTER_SEEDS="+n1.invite()[1])
+	stranger.start()
+	eventually(t, stranger.logged(`"attempt":5`))
+	eventually(t, n1.reports())
+	stranger.halt()
+
+	out, status := n2.repair(invited)
+	if wantIn(t, out, "member of another cluster"); status != 1 || n2.keyID() != key {
+		t.Errorf("join exits with %d", status)
+	}
+	n2.halt()
+	wantIn(t, n2.fails(invited...), "member of another cluster")
+
+	// The code is not spent, and moves the host once it reaches no member.
+	n1.halt()
+	n2.run(invited...)
+	eventually(t, func() error { return contains(n2.keyID(), other.keyID()) })
+	eventually(t, other.prints("n2", "members", "--state", "alive"))
+	if former := n2.formerKeyIDs(); len(former) != 1 || former[0] != key {
+		t.Errorf("it has kept the keys %s, want %s", former, key)
+	}
+}
+
+func TestJoinRefusesToMoveAVoter(t *testing.T) {
+	t.Parallel()
+	n1, voter := newHost(t, "n1"), newHost(t, "voter")
+	n1.start()
+	voter.start()
+	voter.awaitReady()
+	if out, status := voter.command("lead", "voters", "voter", "--new"); status != 0 {
+		t.Fatal(out)
+	}
+	key := voter.keyID()
+	out, status := voter.repair(n1.invite())
+	if wantIn(t, out, "a voter's state"); status != 1 || voter.keyID() != key {
+		t.Errorf("join exits with %d", status)
+	}
+}
+
+// Nothing is sent, so nothing needs to listen.
+func TestSecretsAreNotSentInPlainHTTP(t *testing.T) {
+	t.Parallel()
+	key := write(t, 0o600, "EBESExQVFhcYGRobHB0eHw==")
+	for _, command := range []string{"keys install " + key, "invite", "join 127.0.0.1:1 --invite " + strings.Repeat("A", 26)} {
+		_, errs, status := heartbeat(t, nil, append(strings.Fields(command), "--address", "agent.invalid:7980")...)
+		if wantIn(t, strings.Join(strings.Fields(errs), " "), "is not sent in plain HTTP beyond loopback"); status != 2 {
+			t.Errorf("%s exits with %d", command, status)
+		}
+	}
+}
