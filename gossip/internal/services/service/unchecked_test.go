@@ -29,6 +29,8 @@ func TestUncheckedInstancesLoseTheirTraffic(t *testing.T) {
 		{name: "a stop", instances: "ccs", serving: "++-"},
 		{name: "a crash", instances: "ck", serving: "+-"},
 		{name: "a restart", instances: "ccr", serving: "+++"},
+		{name: "a restart long after a crash", instances: "ckr", serving: "+-+"},
+		{name: "the only checked agent restarts", instances: "kr", serving: "-+"},
 		{name: "most agents are down", instances: "csk", serving: "+++"},
 		{name: "most agents stop one after another", instances: "csr", serving: "+++"},
 		{name: "the checked ones fail", instances: "ffs", serving: "--+"},
