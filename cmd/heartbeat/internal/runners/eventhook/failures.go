@@ -14,6 +14,10 @@ import (
 // members that return, and lists the others as failed a little longer.
 const healTime = 20 * time.Second
 
+// verdictSpread is how much the nodes can differ on when one failure began. A restarted agent learns of old failures
+// again, with another node's time. A return that was seen ends a failure however soon the next one follows.
+const verdictSpread = time.Minute
+
 // Failures holds each failure event until the node may act on it, and drops it if the member returns first. All times
 // are by the node's clock. It is not safe for concurrent use.
 type Failures struct {
@@ -67,7 +71,7 @@ func (l *Failures) Resume(s State, now time.Time) {
 // Hold adds a failure, unless it was reported already.
 func (l *Failures) Hold(f Failure) {
 	m := f.Event.Member
-	if since, reported := l.Reported[m.Name]; reported && !m.Since.After(since) {
+	if since, reported := l.Reported[m.Name]; reported && !m.Since.After(since.Add(verdictSpread)) {
 		return
 	}
 	if l.Held == nil {

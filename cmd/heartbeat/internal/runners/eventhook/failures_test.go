@@ -119,6 +119,19 @@ func TestFailures(t *testing.T) {
 			1m failed n1 failed
 			2m unseen n1 alive
 			3m due`,
+		"a restarted agent learns of a reported failure again": `0s
+			1m failed n1 failed
+			1m due => failed n1
+			1m2s failed n1 failed
+			9m due
+			10m failed n1 failed
+			10m due => failed n1`,
+		"it fails again right after a report": `0s
+			1m failed n1 failed
+			1m due => failed n1
+			1m1s joined n1 alive => joined n1
+			1m2s failed n1 failed
+			1m2s due => failed n1`,
 		"a failure in a gap is reported once": `0s
 			1m unseen n1 failed
 			3m unseen n2 failed
