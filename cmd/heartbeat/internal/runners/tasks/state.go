@@ -72,7 +72,12 @@ func (o *Options) storeState(name string, state []byte) error {
 	if _, _, err := trusted(o.StateDir); err != nil {
 		return err
 	}
-	return atomicfile.Write(o.statePath(name), state, 0o600)
+	path := o.statePath(name)
+	// Write follows a link, which a former owner of the directory may have left.
+	if info, err := os.Lstat(path); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+		return fmt.Errorf("%s is a symbolic link: remove it", path)
+	}
+	return atomicfile.Write(path, state, 0o600)
 }
 
 // dropStates removes the state of hooks that are no longer declared, so that a later hook of that name starts afresh.

@@ -218,6 +218,26 @@ func TestASlowCrashLoopIsFailing(t *testing.T) {
 	}
 }
 
+// A user who once owned the state directory may have left a link in it.
+func TestStateIsNotStoredThroughAnotherUsersLink(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file away")
+	}
+	o := Options{StateDir: t.TempDir()}
+	target, link := filepath.Join(o.StateDir, "target"), o.statePath("page")
+	err := errors.Join(os.Chmod(o.StateDir, 0o700), os.WriteFile(target, []byte("kept"), 0o600),
+		os.Symlink(target, link), os.Lchown(link, 65534, -1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := o.storeState("page", []byte("position")); err == nil || !strings.Contains(err.Error(), "remove") {
+		t.Errorf("storeState returned %v", err)
+	}
+	if data, err := os.ReadFile(target); string(data) != "kept" {
+		t.Errorf("the link's target has %q: %v", data, err)
+	}
+}
+
 // Each case changes a trusted tree like /etc/heartbeat/tasks/shop.yaml in one way.
 func TestOnlyTrustedFilesAreRead(t *testing.T) {
 	const sticky = 0o775 | fs.ModeSticky
