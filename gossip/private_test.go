@@ -131,6 +131,25 @@ func TestClusterReportsAMemberWithAnotherKey(t *testing.T) {
 		})
 	}
 
+	// The first member tests those that have stopped. Here it is ephemeral, and goes.
+	gossiptest.Run(t, 1, func(t *testing.T, network *gossiptest.Network) {
+		ring := randomKeyring(t)
+		f := newFleet(t, network, 4, func(c *gossip.Config) { c.Keyring, c.Ephemeral = ring, c.Name == "n1" })
+		f.converge()
+		for _, n := range []*gossip.Node{f.nodes[3], f.nodes[0]} {
+			n.AnnounceStop()
+			_ = n.Leave(t.Context())
+			n.Close()
+			time.Sleep(2 * time.Minute)
+		}
+		cfg := f.config("n4", "10.0.0.4:7946", false)
+		cfg.Keyring = randomKeyring(t)
+		f.nodes[3] = f.startWith(cfg)
+		if _, found := network.Await(time.Minute, reports("other_key", f.nodes[1:3]...)); !found {
+			t.Error("nobody has taken over the tests")
+		}
+	})
+
 	gossiptest.Run(t, 1, func(t *testing.T, network *gossiptest.Network) {
 		ring := randomKeyring(t)
 		f := newFleet(t, network, 2, func(c *gossip.Config) { c.Keyring = ring })

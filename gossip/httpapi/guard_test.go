@@ -24,6 +24,8 @@ var mutations = []struct{ method, path, body string }{
 	{"POST", "/v1/services/{name}/beat", `{"every":"25h"}`},
 	{"POST", "/v1/services/{name}/drain", `{}`},
 	{"POST", "/v1/services/{name}/undrain", `{}`},
+	{"POST", "/v1/invitations", `{}`},
+	{"POST", "/v1/invitations/redeem", `{"seeds":["10.0.0.2"],"code":"AAAAAAAAAAAAAAAAAAAAAAAAAA"}`},
 	{"POST", "/v1/tasks", `{"source":"test","tasks":[]}`},
 	{"POST", "/v1/announcements", `{"key":"deploy","text":"v2.5"}`},
 	{"POST", "/v1/links/probe", `{}`},
@@ -54,7 +56,8 @@ var mutations = []struct{ method, path, body string }{
 
 // needsRealNode says whether a path is about leads or sessions, of which a fake node knows nothing: TestLeads and TestSessions have real ones.
 func needsRealNode(path string) bool {
-	if path == "/v1/status" || path == "/v1/tasks" || path == "/v1/measurements" || strings.HasPrefix(path, "/v1/links") {
+	if path == "/v1/status" || path == "/v1/tasks" || path == "/v1/measurements" || strings.HasPrefix(path, "/v1/links") ||
+		strings.HasPrefix(path, "/v1/invitations") {
 		return true
 	}
 	return strings.HasPrefix(path, "/v1/keys/") || strings.HasPrefix(path, "/v1/leads") || strings.HasPrefix(path, "/lead/") || strings.HasPrefix(path, "/v1/sessions")

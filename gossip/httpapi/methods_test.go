@@ -27,6 +27,8 @@ var allowed = map[string]string{
 	"/v1/status": "GET, HEAD",
 	"/v1/links":  "GET, HEAD", "/v1/links/probe": "POST", "/v1/measurements": "GET, HEAD",
 
+	"/v1/invitations": "POST", "/v1/invitations/redeem": "POST",
+
 	"/v1/checks":   "GET, HEAD",
 	"/v1/detector": "GET, HEAD", "/v1/debug/log": "GET, HEAD", "/v1/debug/goroutine": "GET, HEAD", "/v1/debug/heap": "GET, HEAD",
 
@@ -40,7 +42,7 @@ func TestMethods(t *testing.T) {
 			t.Errorf("%s %s is not in the table of this test", rt.Method, rt.Path)
 		}
 	}
-	needFields := []string{"/release", "/fenced", "/confirm", "/finish", "/eligible", "/override", "/tasks"}
+	needFields := []string{"/release", "/fenced", "/confirm", "/finish", "/eligible", "/override", "/tasks", "/redeem"}
 	bodies := map[string]string{}
 	for _, m := range mutations {
 		bodies[m.method+" "+m.path] = m.body

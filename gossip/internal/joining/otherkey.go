@@ -66,7 +66,7 @@ func (j *Joiner) OtherClusterAt(addr netip.AddrPort) {
 
 // reviewKeyTests follows a change of a member, which may have stopped or may have been the first one.
 func (j *Joiner) reviewKeyTests(m membership.Member) {
-	if j.cfg.Encrypted && !isRunning(m) && !m.Ephemeral() && !m.Local {
+	if j.cfg.Encrypted && !isRunning(m) && !m.Local {
 		j.keyTests.worker.WakeUp()
 	}
 }

@@ -135,7 +135,7 @@ func newAPI(a *agent, l listeners, sec secrets) (*api, error) {
 		Token: sec.Token, Grants: sec.Grants, TLS: sec.TLS,
 		OnLeave: func() { close(a.leaving) }, // called once
 		Persist: a.savers.flush, Registry: registry, Logger: a.log, Seeds: a.currentSeeds, OwnSeed: a.ownSeed.Load,
-		Invite: a.node.Invite, Redeem: a.redeemWhileRunning,
+		Invite: a.invite, Redeem: a.redeemWhileRunning,
 	}
 	if a.dir != nil {
 		cfg.DataDir, _ = filepath.Abs(a.dir.path) // it fails only without a working directory

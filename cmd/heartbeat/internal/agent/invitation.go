@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -40,19 +41,24 @@ type invited struct {
 	Redeemed []string `json:"redeemed,omitempty"`
 	// Ticket is that of an exchange that is not finished.
 	Ticket string `json:"ticket,omitempty"`
+	// LeftKey is the ID of the key of a cluster that the node has left with `heartbeat leave`.
+	LeftKey string `json:"left_key,omitempty"`
 }
 
-// readInvited takes a damaged file for a missing one. The agent then finds that its seeds accept its key, or reports
-// that they do not.
+// readInvited makes up for a damaged file with the cluster's name of the last run. The agent then finds that its seeds
+// accept its key, and records its code again.
 func readInvited(dataDir string) (record invited) {
 	if dataDir == "" {
 		return invited{}
 	}
-	data, _ := readBounded(filepath.Join(dataDir, invitedKind), maxKeptBytes)
-	if unseal(invitedKind, invitedVersion, data, &record) != nil {
-		return invited{}
+	data, err := readBounded(filepath.Join(dataDir, invitedKind), maxKeptBytes)
+	if errors.Is(err, fs.ErrNotExist) || unseal(invitedKind, invitedVersion, data, &record) == nil {
+		return record
 	}
-	return record
+	if names := lastIdentity(dataDir).Names; len(names) > 0 {
+		return invited{Cluster: names[0].Cluster}
+	}
+	return invited{}
 }
 
 func (r invited) save(dataDir string) error {
@@ -88,36 +94,54 @@ type Redemption struct {
 	Waiting func(err error, next time.Duration)
 }
 
+// otherSeedsTime is how long the issuer may stay silent once another seed has refused the code.
+const otherSeedsTime = 30 * time.Second
+
 // Run tries until the issuer has answered or ctx ends.
 func (r Redemption) Run(ctx context.Context) error {
 	const firstPause, lastPause = 250 * time.Millisecond, 5 * time.Second
+	var refusers []string
+	var firstRefusal time.Time
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
-		addrs, err := SeedAddrs(ctx, r.Seeds, r.Port)
 		if r.Unneeded != nil {
+			addrs, _ := SeedAddrs(ctx, r.Seeds, r.Port) // the attempt reports a failed lookup
 			if unneeded, err := r.Unneeded(addrs); unneeded || err != nil {
 				return err
 			}
 		}
-		if len(addrs) > 0 {
-			err = gossip.RedeemInvitation(ctx, addrs, r.Code, r.Claim, r.Save)
-			if errors.Is(err, gossip.ErrInvitationRefused) {
-				return fmt.Errorf("%w at %s: the code is mistyped, spent or expired, the agent that issued it has restarted, "+
-					"that address is not its gossip port, or its network.allowed excludes this host; run `heartbeat invite` "+
-					"on a member for a new one", gossip.ErrInvitationRefused, strings.Join(r.Seeds, ", "))
-			}
-			if !errors.Is(err, gossip.ErrIssuerSilent) {
+		var silent error
+		for _, seed := range r.Seeds {
+			switch err := r.attempt(ctx, seed); {
+			case errors.Is(err, gossip.ErrIssuerSilent):
+				silent = errors.Join(silent, err)
+			case !errors.Is(err, gossip.ErrInvitationRefused):
 				return err
+			case !slices.Contains(refusers, seed):
+				refusers = append(refusers, seed)
+				firstRefusal = cmp.Or(firstRefusal, time.Now())
 			}
 		}
-		err = cmp.Or(err, errors.New("the seeds have no address"))
+		if refusers != nil && (silent == nil || time.Since(firstRefusal) > otherSeedsTime) {
+			return fmt.Errorf("%w at %s: the code is mistyped, spent or expired, the agent that issued it has restarted, "+
+				"that address is not its gossip port, or its network.allowed excludes this host; run `heartbeat invite` "+
+				"on a member for a new one", gossip.ErrInvitationRefused, strings.Join(refusers, ", "))
+		}
 		if ctx.Err() == nil {
-			r.Waiting(err, pause)
+			r.Waiting(silent, pause)
 		}
 		if !wait.For(ctx, pause) {
 			return fmt.Errorf("%s; check that the agent at %s runs, and that TCP reaches its gossip port",
-				oneLine(err), strings.Join(r.Seeds, ", "))
+				oneLine(silent), strings.Join(r.Seeds, ", "))
 		}
 	}
+}
+
+func (r Redemption) attempt(ctx context.Context, seed string) error {
+	addrs, err := SeedAddrs(ctx, []string{seed}, r.Port)
+	if len(addrs) == 0 {
+		return fmt.Errorf("%w: %w", gossip.ErrIssuerSilent, cmp.Or(err, errors.New(seed+" has no address")))
+	}
+	return gossip.RedeemInvitation(ctx, addrs, r.Code, r.Claim, r.Save)
 }
 
 // redeem gives the agent the key of the seeds' cluster, and returns the keyring that has it. ring is the present one,
@@ -241,7 +265,7 @@ func (e *InvitationError) Unwrap() error { return e.error }
 func savedAddrs(dataDir string) (addrs []netip.AddrPort) {
 	const most = 64
 	saved := readSavedMembers(dataDir)
-	if saved.Left && !saved.Stopped && len(saved.StoppedWith) == 0 {
+	if saved.leftForGood() {
 		return nil
 	}
 	for _, m := range slices.Concat(saved.Members, saved.Departed) {

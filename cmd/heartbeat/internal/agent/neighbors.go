@@ -44,6 +44,8 @@ type neighbor struct {
 	Keyring string         `json:"keyring"`
 	// Own says that the keyring is the default one. A file that the operator has given is never copied.
 	Own bool `json:"own"`
+	// Cluster is the name that has come with the key. It is empty if a setting has the name.
+	Cluster string `json:"cluster,omitempty"`
 }
 
 // isAt takes an address of this host.
@@ -103,6 +105,9 @@ func (n *neighbors) publish(s *config.Settings, node *gossip.Node) {
 	}
 	n.list() // removes the files of agents that have crashed
 	self := neighbor{Network: thisNetwork(), Own: s.OwnKeyring}
+	if s.Origin("cluster.name") == "default" {
+		self.Cluster = s.Gossip.Cluster
+	}
 	self.Bind, _ = netip.ParseAddrPort(node.Info().Bind)
 	self.Keyring, _ = filepath.Abs(s.KeyringPath)
 	f, err := os.CreateTemp(n.dir, ".new")
@@ -174,6 +179,19 @@ func (n *neighbors) keyOfSeed(seeds []netip.AddrPort, own *gossip.Keyring) (thei
 		theirs = ring
 	}
 	return theirs
+}
+
+// takeNeighborsCluster saves the cluster's name that an invitation has given to the neighbor at a seed.
+func (a *agent) takeNeighborsCluster(seeds []netip.AddrPort) error {
+	record := readInvited(a.settings.DataDir)
+	for _, one := range a.neighbors.list() {
+		if one.Own && one.Cluster != "" && one.Cluster != record.Cluster && slices.ContainsFunc(seeds, one.isAt) {
+			record.Cluster = one.Cluster
+			a.settings = a.settings.WithSavedCluster(one.Cluster)
+			return record.save(a.settings.DataDir)
+		}
+	}
+	return nil
 }
 
 // awaitSeed returns the local seeds. An agent without a key that is not one of them first gives them a moment to start.

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/gossip"
 	"heartbeat/gossip/diskfile/atomicfile"
 )
 
@@ -20,6 +21,9 @@ import (
 // Saved implements config.Sources.Saved.
 func Saved(dataDir string) config.Saved {
 	last := lastIdentity(dataDir)
+	if host := lockingHost(dataDir); host != "" && host != gossip.LAN().Name && SavedName(dataDir) == "" {
+		return config.Saved{Node: host, Elsewhere: true} // its agent is starting, or waits for its invitation's issuer
+	}
 	moved := last.Place != placeOf(dataDir) || !isOnThisHost(last.Addr.Addr())
 	return config.Saved{Node: SavedName(dataDir), Cluster: readInvited(dataDir).Cluster, Elsewhere: last.Place != "" && moved}
 }

@@ -22,6 +22,8 @@ const (
 	plaintextMemory = time.Hour
 	// otherKeyMemory can be shorter, because members with a key repeat their contact: see joining/otherkey.go.
 	otherKeyMemory = 5 * time.Minute
+	// otherKeyContacts is more than an operator makes who repeats a failed join.
+	otherKeyContacts = 3
 	// maxInspected has room for a request for the member list, and for the state of a peer with a few dozen members.
 	maxInspected = 8 << 10
 )
@@ -29,10 +31,12 @@ const (
 // contacts records the contacts of peers that this node cannot read.
 type contacts struct {
 	memory time.Duration
+	least  int // how many show that a peer keeps trying
 
 	mu          sync.Mutex
 	first, last time.Time
 	from        netip.Addr
+	count       int
 	pinged      bool
 }
 
@@ -45,8 +49,9 @@ func (c *contacts) note(from net.Addr, ping bool) {
 	defer c.mu.Unlock()
 	now := time.Now()
 	if now.Sub(c.last) > c.memory {
-		c.first, c.pinged = now, false
+		c.first, c.count, c.pinged = now, 0, false
 	}
+	c.count++
 	c.pinged = c.pinged || ping
 	c.last = now
 	c.from = addr.Addr().Unmap()
@@ -65,7 +70,7 @@ func (t *Tap) persistentPeer(c *contacts) (from netip.Addr, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	repeated := c.pinged || c.last.Sub(c.first) >= contactSpan*t.cfg.ProbeInterval
-	return c.from, repeated && time.Since(c.last) < c.memory
+	return c.from, repeated && c.count >= c.least && time.Since(c.last) < c.memory
 }
 
 func (t *Tap) aloneWithKey() bool { return t.engineKey() != nil && t.cfg.PeerTable.Held() <= 1 }

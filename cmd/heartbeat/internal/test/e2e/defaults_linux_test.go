@@ -63,6 +63,16 @@ func TestHostsWithOneHomeHaveTheirOwnState(t *testing.T) {
 	if other := n2.start().DataDir; other == dir || n2.keyID() == key {
 		t.Errorf("the second host has the key or the directory of the first: %s", other)
 	}
+	// These start at once, with a home in which no agent has run.
+	home := "XDG_STATE_HOME=" + t.TempDir()
+	together := []*agent{named(l.host("10.9.0.3/24"), "n3"), named(l.host("10.9.0.4/24"), "n4")}
+	for _, a := range together {
+		a.env = append(a.env, home)
+		a.run()
+	}
+	if together[0].keyID() == together[1].keyID() {
+		t.Error("two founders have one key")
+	}
 	renamed := named(first, "web1")
 	if now := renamed.start().DataDir; now != dir || renamed.keyID() != key {
 		t.Errorf("under a new name, the first host has lost its key or its directory: %s", now)

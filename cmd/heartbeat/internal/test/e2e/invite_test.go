@@ -117,6 +117,19 @@ func TestAnyMemberInvitesAHost(t *testing.T) {
 		eventually(t, n1.sees(3, 0, 0))
 		eventually(t, n2.sees(3, 0, 0))
 	}
+	n2.halt()
+	if err := os.WriteFile(filepath.Join(n2.home, "invitation"), []byte("damaged"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n2.run(first...)
+	eventually(t, n2.sees(3, 0, 0))
+
+	// A second agent on that host gets the cluster's name with the key.
+	neighbor := newHost(t, "neighbor", "CLUSTER_SEEDS="+parts.Address)
+	neighbor.env = append(neighbor.env, n2.env[len(n2.env)-1])
+	neighbor.start()
+	eventually(t, n1.sees(4, 0, 0))
+
 	shown, _, _ := heartbeat(t, n2.env, "config", "show")
 	wantIn(t, strings.Join(strings.Fields(shown), " "), "cluster.name shop invitation")
 
@@ -143,7 +156,7 @@ func TestNewcomerWaitsForItsSeed(t *testing.T) {
 	if err := os.WriteFile(seeds, []byte("127.0.0.1:1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	n2.run("--join", "file:"+seeds, "--invite", n1.invite()[3])
+	n2.run("--join", newHost(t, "not-the-issuer").start().Advertise, "--join", "file:"+seeds, "--invite", n1.invite()[3])
 	eventually(t, n2.logged("cannot redeem the invitation yet"))
 	if err := os.WriteFile(seeds, []byte(seed), 0o600); err != nil {
 		t.Fatal(err)
@@ -260,6 +273,27 @@ func TestInvitationTakesNoMemberFromItsCluster(t *testing.T) {
 	eventually(t, other.prints("n2", "members", "--state", "alive"))
 	if former := n2.formerKeyIDs(); len(former) != 1 || former[0] != key {
 		t.Errorf("it has kept the keys %s, want %s", former, key)
+	}
+}
+
+func TestNodeThatHasLeftInvitesWithANewKey(t *testing.T) {
+	t.Parallel()
+	n1, n2, n3 := newHost(t, "n1"), newHost(t, "n2"), newHost(t, "n3")
+	n1.start()
+	n2.run(n1.invite()...)
+	eventually(t, n2.sees(2, 0, 0))
+	if out, status := n2.command("leave"); status != 0 {
+		t.Fatal(out)
+	}
+	awaitExit(t, n2.name, n2.done)
+	n2.start()
+	if n2.keyID() != n1.keyID() {
+		t.Error("it could not join again")
+	}
+	n3.run(n2.invite()...)
+	eventually(t, n3.sees(2, 0, 0))
+	if n3.keyID() == n1.keyID() {
+		t.Error("the new cluster has the key of the former one")
 	}
 }
 
