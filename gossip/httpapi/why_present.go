@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"heartbeat/gossip/internal/base/cause"
 	"heartbeat/gossip/internal/links"
@@ -30,9 +29,6 @@ func (s *Server) present(ctx context.Context, why *Why, m membership.Member) *Pr
 	return p
 }
 
-// addressProblemTime is how long `why` waits for the few members to which an unreachable one has sent its notice.
-const addressProblemTime = 400 * time.Millisecond
-
 // addressProblem returns a member's own report that its advertised address does not work, as status shows it. A probe
 // of such an address says nothing about the member's host.
 func (s *Server) addressProblem(ctx context.Context, m membership.Member, found links.Presence) string {
@@ -41,8 +37,6 @@ func (s *Server) addressProblem(ctx context.Context, m membership.Member, found 
 	if err != nil || reached || m.State == membership.Left {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, addressProblemTime)
-	defer cancel()
 	problem, _ := reporter.Find(ctx, "member_unreachable", m.Name)
 	return problem.Args["reason"]
 }
