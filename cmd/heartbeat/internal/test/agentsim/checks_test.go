@@ -91,7 +91,7 @@ var guarantees = map[check]string{
 	sessionTimely:     "A session is released soon after its TTL or its owner's grace",
 	sessionReleased:   "stays pending until a releaser acknowledges it",
 	sessionKept:       "Neither an agent restart within 30 s nor an outage within `sessions.grace`",
-	sessionOneSide:    "A node in a minority releases no other node's sessions",
+	sessionOneSide:    "A node without a [majority](../operate/majority.md) releases no other node's sessions",
 	sessionRevoked:    "the server learns of the release from a keepalive",
 	sessionClosed:     "A closed session can be released** only",
 }
