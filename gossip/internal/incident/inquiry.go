@@ -99,6 +99,15 @@ func (q *Inquiry) Record(r Result) {
 	}
 }
 
+// Adopt takes the result of a test that has just run, as if Next had returned it.
+func (q *Inquiry) Adopt(r Result) {
+	if p, valid := q.pair(r.From, r.To); valid {
+		q.owed[p.from]++
+		q.attempts[question{p, r.For}]++
+		q.Record(r)
+	}
+}
+
 // Next returns the tests to run now. The inquiry is complete when there are none.
 func (q *Inquiry) Next() []Test {
 	r := round{Inquiry: q, planned: make(map[pair]int), runs: make(map[int]int), answers: make(map[int]int)}

@@ -157,6 +157,7 @@ func (v verdict) changed() bool { return v.refuting > v.expected }
 type verification struct {
 	verdicts  []verdict // by incident
 	exceeded  bool      // a test has found a fault that is in none of them
+	results   []incident.Result
 	responses map[string]response
 }
 
@@ -175,9 +176,8 @@ func (m *Monitor) verify(ctx context.Context, incidents []incident.Incident, mos
 		pairing := i.Pairing(running(i.From), running(i.To), most)
 		tests, v.verdicts[k].tests = append(tests, pairing...), len(pairing)
 	}
-	var results []incident.Result
-	results, v.responses = m.runTests(ctx, tests)
-	for _, r := range results {
+	v.results, v.responses = m.runTests(ctx, tests)
+	for _, r := range v.results {
 		v.exceeded = v.exceeded || incident.Exceeds(r, incidents)
 		for k, i := range incidents {
 			switch one := &v.verdicts[k]; {
@@ -200,8 +200,8 @@ func (m *Monitor) anyEnded(ctx context.Context, incidents []incident.Incident) b
 }
 
 // confirm has every member of the groups test a link, and tests the hints that the incidents do not explain. It returns
-// the incidents with the new measurements, or nil if they no longer hold.
-func (m *Monitor) confirm(ctx context.Context, known []incident.Incident, hints map[string]response) ([]incident.Incident, map[string]response) {
+// the incidents with the new measurements, or nil if the tests do not show that they still hold.
+func (m *Monitor) confirm(ctx context.Context, known []incident.Incident, hints map[string]response) ([]incident.Incident, verification) {
 	var tests []incident.Test
 	for member, r := range hints {
 		unexplained := func(peer string) bool {
@@ -215,11 +215,11 @@ func (m *Monitor) confirm(ctx context.Context, known []incident.Incident, hints 
 	for k, one := range v.verdicts {
 		holds := one.refuting == 0 && known[k].ConfirmedBy(one.faulty)
 		if !holds || v.exceeded {
-			return nil, nil
+			return nil, v
 		}
 		known[k] = known[k].MeasuredBy(one.faulty)
 	}
-	return known, v.responses
+	return known, v
 }
 
 func explains(incidents []incident.Incident, a, b string, silent bool) bool {

@@ -60,7 +60,7 @@ func TestBlockedTCPIsOneProblem(t *testing.T) {
 	})
 }
 
-// The loss is sampled, so one or two answers in a hundred call the fault unknown or slow.
+// The loss is sampled, so about three answers in a hundred call the fault unknown or slow.
 func TestDelayHidesNoLoss(t *testing.T) {
 	const fault = "for: 5m, link: {from: n1..n3, to: n4..n6, both: true, delay: 110ms, loss: 15%}"
 	const seeds, mostMisses = 9, 3
