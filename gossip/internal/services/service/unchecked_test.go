@@ -25,6 +25,7 @@ func TestUncheckedInstancesLoseTheirTraffic(t *testing.T) {
 		name, instances, serving string
 		condition                membership.Condition
 		first                    func(*Body)
+		tags                     []string // of each instance
 	}{
 		{name: "a stop", instances: "ccs", serving: "++-"},
 		{name: "a crash", instances: "ck", serving: "+-"},
@@ -37,6 +38,12 @@ func TestUncheckedInstancesLoseTheirTraffic(t *testing.T) {
 		{name: "this node is cut off", instances: "cck", serving: "+++", condition: membership.Minority},
 		{name: "only a canary is checked", instances: "cs", serving: "++", first: func(b *Body) { b.Weight = 1 }},
 		{name: "too few would be left", instances: "ccs", serving: "+++", first: func(b *Body) { b.MinHealthy = 3 }},
+		{name: "the only primary", instances: "ccs", serving: "+++", tags: []string{"role=replica", "role=replica", "role=primary"}},
+		{name: "a replica and the primary", instances: "ccss", serving: "++-+", tags: []string{"r=1", "r=1", "r=1", "r=2"}},
+		{name: "a checked one has more tags", instances: "ccs", serving: "++-", tags: []string{"a", "a b=1 c", "a b=1"}},
+		{name: "no checked one has both tags", instances: "ccs", serving: "+++", tags: []string{"a", "b", "a b"}},
+		{name: "the other primary fails", instances: "cfs", serving: "+-+", tags: []string{"", "primary", "primary"}},
+		{name: "only check IDs differ", instances: "cs", serving: "+-", tags: []string{"consul.check_id=1", "consul.check_id=2"}},
 	} {
 		var now, healthy []place
 		for _, letter := range c.instances {
@@ -47,6 +54,13 @@ func TestUncheckedInstancesLoseTheirTraffic(t *testing.T) {
 		slots := slices.Collect(f.Slots)
 		if c.first != nil {
 			c.first(slots[0].Body)
+		}
+		for n, tags := range c.tags {
+			slots[n].Body.Tags = map[string]string{}
+			for text := range strings.FieldsSeq(tags) {
+				key, value, _ := strings.Cut(text, "=")
+				slots[n].Body.Tags[key] = value
+			}
 		}
 		f.Slots = slices.Values(slots)
 		list, got := Find(f), ""
