@@ -193,7 +193,7 @@ func (s secrets) strip(n *yaml.Node, key, section string) any {
 	return redacted
 }
 
-// scrubber removes the known secrets, and everything that looks like one.
+// scrubber removes the known secrets, everything that looks like one, and the output of checks.
 type scrubber struct{ known *strings.Replacer }
 
 func (s secrets) scrubber() scrubber {
@@ -214,6 +214,7 @@ func (s secrets) scrubber() scrubber {
 }
 
 func (s scrubber) text(text string) string {
+	text = check.WithoutOutput(text) // first, because a replacement could hide where the output begins
 	return check.Redact(shapes().ReplaceAllString(s.known.Replace(text), redacted))
 }
 

@@ -92,7 +92,8 @@ checks:
     - {name: inline, checks: [{http: "`+web.URL+`", headers: {X-Id: hushinline}}]}
 `, 0o644)
 	journal := "started\n" + strings.Join(bare, "\n") + "\nGET https://u:hushother@db/ Bearer hushbearer\n" +
-		`{"message":"a \"token=hushescaped\"","api_key":"hushfield"}` + "\n"
+		`{"message":"a \"token=hushescaped\"","api_key":"hushfield"}` + "\n" +
+		`{"event":"service","message":"c.sh: exit 1, 3 times: + P=hushoutput"}` + "\n"
 	put("bin/journalctl", "#!/bin/sh\nprintf %s '"+journal+"'\n", 0o755)
 
 	a := newAgent(t, "n1", "CONFIG="+config, "ENCRYPTION_KEYRING="+ring, "API_TOKEN_FILE="+token,
