@@ -3258,7 +3258,7 @@ components:
           description: The responding node.
           type: string
         pair:
-          description: The cluster has at most two members, so no side can have a majority without this node.
+          description: The node knows of at most one other member, which has no majority by itself.
           type: boolean
         reason:
           description: One of `isolated`, `minority`, `tie`, `readmission`, `suspects` and `unseen`. Absent if the

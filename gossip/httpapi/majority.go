@@ -17,7 +17,7 @@ type Majority struct {
 	Result string `json:"result"`
 	// Reason is isolated, minority, tie, readmission, suspects or unseen. It is absent if Result is won.
 	Reason string `json:"reason,omitempty"`
-	// Pair says that the cluster has at most two members, so that no side can have a majority without this node.
+	// Pair says that the node knows of at most one other member, which has no majority by itself.
 	Pair bool `json:"pair,omitempty"`
 }
 

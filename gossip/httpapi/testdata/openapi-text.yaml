@@ -244,7 +244,7 @@ fields:
     node: The responding node.
     result: The side may act (`won`), may not (`lost`), or does not know yet (`pending`).
     reason: One of `isolated`, `minority`, `tie`, `readmission`, `suspects` and `unseen`. Absent if the result is `won`.
-    pair: The cluster has at most two members, so no side can have a majority without this node.
+    pair: The node knows of at most one other member, which has no majority by itself.
   Readmission:
     missing: The members that have failed, or have not been seen since the restart. The member list may lack them.
   Digest:
