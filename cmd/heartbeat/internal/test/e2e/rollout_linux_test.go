@@ -158,5 +158,10 @@ func TestStatefulSetRollout(t *testing.T) {
 
 	k.stop(pods[2])
 	k.stop(pods[1])
-	roll(0) // ready without a quorum
+	k.stop(pods[0])
+	startUnready(0) // it has met nobody
+	start(1)
+	eventually(t, k.readiness(pods[0], http.StatusOK))
+	k.stop(pods[1])
+	k.check(k.readiness(pods[0], http.StatusOK)()) // it needs no quorum
 }

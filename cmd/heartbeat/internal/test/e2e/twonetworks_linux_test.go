@@ -144,7 +144,8 @@ func TestMemberKeepsItsAddressBesideAnAdvertisedPort(t *testing.T) {
 		atOnce(t, n2.says(0, "info", "10.9.0.2:17946"))
 		eventually(t, n1.lists("n1 10.9.0.1", "n2 10.9.0.2:17946"))
 	}
-	doctor := exec.CommandContext(t.Context(), n2.binary, "doctor", "--address", n2.api) // on the host, with its names
+	// The doctor runs on the host, with its names.
+	doctor := exec.CommandContext(t.Context(), n2.binary, "doctor", "--address", n2.api, "--keyring", sharedKeyring(t))
 	doctor.Env = n2.env
 	out, _ := doctor.CombinedOutput() // the other checks do not matter here
 	wantIn(t, string(out), "10.9.0.2:17946 is reachable")
