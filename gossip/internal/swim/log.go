@@ -97,7 +97,8 @@ func (b *logBridge) Write(line []byte) (int, error) {
 func misleading(line string) bool {
 	failure := strings.HasPrefix(line, "Suspect ") || strings.HasPrefix(line, "Marking ")
 	intended := strings.Contains(line, net.ErrClosed.Error()) || strings.Contains(line, errPredatesRound.Error())
-	return failure || intended || unanswered(line) || strings.HasPrefix(line, "Was able to connect ")
+	awaitsProbe := strings.HasSuffix(line, errUnanswered.Error()) // as after every healed split
+	return failure || intended || awaitsProbe || unanswered(line) || strings.HasPrefix(line, "Was able to connect ")
 }
 
 // unanswered reports whether a line says that a routine probe or state exchange by TCP found nobody.
