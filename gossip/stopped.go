@@ -20,14 +20,13 @@ const (
 )
 
 // AnnounceStop tells the members that the coming Leave is only a stop, as for a reboot. They report the problem
-// member_stopped if the node is not back within five minutes. It does nothing on an ephemeral node, and does not block.
+// member_stopped if the node is not back within five minutes. It does nothing on an ephemeral node.
 func (n *Node) AnnounceStop() {
 	if n.View().Self().Ephemeral() {
 		return
 	}
 	n.stops.Store(true)
-	n.boards.DescribeStop()
-	n.detector.Go(func(ctx context.Context) { _, _ = n.boards.Await(ctx) }) // it hastens the news; one member suffices
+	n.boards.DescribeStop(n.detector.Context())
 }
 
 func (n *Node) noteLeave(change membership.Change) {

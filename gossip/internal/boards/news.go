@@ -32,6 +32,8 @@ func (k *Replicator) spread(news owned) {
 		if k.push(news, size) {
 			return
 		}
+	case news.owner == k.cfg.Name && k.stopping.Load():
+		k.push(news, size)
 	case size > cmp.Or(k.cfg.MaxSmall, k.cfg.MaxMessage) && !k.congested():
 		k.push(news, size) // its gossip may exceed a path's MTU, and only the channel cuts a message into pieces
 	}
