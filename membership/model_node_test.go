@@ -249,6 +249,7 @@ func (n *node) merge(m rumor) {
 		n.peers[id].state, n.peers[id].inc = m.state, m.inc
 		if m.state == Left {
 			n.step(EngineLeft{name, m.inc})
+			n.step(Expected{Name: name, Back: id%2 == 0}) // these hosts are only stopped
 		} else {
 			n.step(EngineFailed{name, m.inc})
 		}
