@@ -1,10 +1,9 @@
 # Measures service discovery as clients see it: how long a node lists an unhealthy or unreachable instance, and how
 # long it omits a healthy one.
 #
-# The health checks on n2 fail while its host stays up. The agent on n3 restarts and the agent on n4 is killed, which
-# must not move any traffic. The host of n5 fails. Then n1 and n6 are partitioned from the others, and must still list
-# instances. The partition lasts less than a minute; after a longer one, they would not list n4 again until its agent
-# returned.
+# The health checks on n2 fail while its host stays up. The agent on n3 restarts, and the agent on n4 is killed and back
+# within a minute, which must not move any traffic. The host of n5 fails. Then n1 and n6 are partitioned from the others,
+# and must still list instances.
 version: 1
 name: unwell
 description: Six of ten nodes run a service. Instances fail checks, lose their agent or host, and are partitioned.
@@ -16,6 +15,7 @@ timeline:
   - {at: 90s, restart: {node: n3, graceful: true, down: 5s}}
   - {at: 2m, kill: {node: n4}}
   - {at: 150s, kill: {node: n5, machine: true}}
+  - {at: 170s, start: n4}
   - {at: 4m, for: 40s, partition: {groups: [[n1, n6]]}}
 expect:
   - {misrouted: {service: web, p99: 15s}}
