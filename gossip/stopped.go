@@ -9,8 +9,9 @@ import (
 	"heartbeat/membership"
 )
 
-// memberlist's leave has no room for a reason. So a node that only stops says that in its gossiped state, and the others
-// mark it when both have arrived. A member that stays away is then a problem, like a host that does not survive a reboot.
+// memberlist's leave has no room for a reason. So a node that only stops says that in its gossiped state, and the
+// others mark it when both have arrived. A member that stays away is then a problem, like a host that does not survive
+// a reboot.
 
 const (
 	// rebootTime is how long a stopped member may stay away. Servers with much memory take minutes to boot.

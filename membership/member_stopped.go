@@ -2,9 +2,9 @@ package membership
 
 import "maps"
 
-// TagStopped is the tag, with the value "true", of a member that has left only because its process was stopped, and that
-// is expected back. It stays in the table for as long as a failed member would. No member advertises the tag: the core
-// adds it after the leave, and records carry it to other nodes.
+// TagStopped is the tag, with the value "true", of a member that has left only because its process was stopped, and
+// that is expected back. It stays in the table for as long as a failed member would. No member advertises the tag: the
+// core adds it after the leave, and records carry it to other nodes.
 const TagStopped = "heartbeat.stopped"
 
 // Stopped reports whether the member has left with TagStopped, and no operator has forced it out.

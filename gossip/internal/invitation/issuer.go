@@ -42,7 +42,7 @@ type offer struct {
 	unconfirmed map[[sha256.Size]byte]bool // the hashes of tickets that have spent a use
 }
 
-// ended goes by both clocks. The monotonic one stands still while the host sleeps, and the other can be set back.
+// ended checks both clocks. The monotonic clock stops during a suspend, and the wall clock can be set back.
 func (o *offer) ended(now time.Time) bool {
 	expired := !now.Before(o.Expires) || !now.Round(0).Before(o.Expires)
 	return expired || (o.Uses == 0 && len(o.unconfirmed) == 0)

@@ -113,8 +113,8 @@ func (d *Detector) unanswered(m *memberlist.Node) *verdict {
 	if !sameProcess || d.heardSince(m.Name, v) {
 		return nil
 	}
-	// Behind a closed UDP port and without TCP probes, no member can answer. The node would stay alone, and so would not
-	// find out that its port is closed.
+	// Behind a closed UDP port and without TCP probes, no member can answer. The node would stay alone, and so would
+	// not find out that its port is closed.
 	if d.cfg.DisableTcpPings && !d.tap.LastPacket().After(v.at) {
 		return nil
 	}

@@ -24,8 +24,8 @@ import (
 // that has never had a member takes the key of the neighbor at its seed.
 //
 // Each running agent holds a locked file in the directory "running", with its address and the path of its keyring. The
-// lock ends with the process, so a file outlives no agent unnoticed. Another lock covers an agent's start from its choice
-// of a key to its own file. Agents that start at once, and are each other's seeds, therefore generate one key.
+// lock ends with the process, so a file outlives no agent unnoticed. Another lock covers an agent's start from its
+// choice of a key to its own file. Agents that start at once, and are each other's seeds, therefore generate one key.
 //
 // All of this is a convenience, so failures are ignored. The agent then reports that its seed has another key.
 

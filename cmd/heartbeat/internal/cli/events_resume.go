@@ -7,8 +7,8 @@ import (
 	"heartbeat/cmd/heartbeat/internal/runners/eventhook"
 )
 
-// A declared hook resumes where it stopped. Its runner stores the position after each event that the program has got, so
-// a crash repeats at most the latest ones.
+// A declared hook resumes where it stopped. Its runner stores the position after each event that the program has got,
+// so a crash repeats at most the latest ones.
 
 // hookPosition is a stored format: add only optional fields.
 type hookPosition struct {

@@ -62,7 +62,7 @@ func (a *app) ask(f func(ctx context.Context, c *cli.Command, api *httpapi.Clien
 		ctx, cancel := context.WithTimeoutCause(ctx, d,
 			fmt.Errorf("the agent is %w at %s: no response within %v", httpapi.ErrNotReachable, api.Address(), d))
 		defer cancel()
-		// A command that waits for other members can outlast the timeout although the agent is well.
+		// A command that waits for other members can outlast the timeout although the agent is healthy.
 		var responded atomic.Bool
 		defer time.AfterFunc(d/2, func() { responded.Store(api.Health(ctx) == nil) }).Stop()
 		err := f(ctx, c, api)

@@ -35,8 +35,8 @@ type Settings struct {
 	KeyringPath string
 	// OwnKeyring says that no setting names KeyringPath, so the founder of a cluster generates the file.
 	OwnKeyring bool
-	// Invitation is the code with which the agent fetches its cluster's key, or nil. It is not a setting, so it is never
-	// shown.
+	// Invitation is the code with which the agent fetches its cluster's key, or nil. It is not a setting, so it is
+	// never shown.
 	Invitation *gossip.InvitationCode
 	// StateDir is this user's state directory, if a default of these settings is in it or depends on it, and the user
 	// can write to it. The system's agent has none.

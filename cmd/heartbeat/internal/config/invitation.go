@@ -51,7 +51,8 @@ func (s *Settings) CheckTakesInvitations() error {
 	return nil
 }
 
-// WithSavedCluster returns the settings with the name that an invitation has brought, unless a source sets cluster.name.
+// WithSavedCluster returns the settings with the name that an invitation has brought, unless a source sets
+// cluster.name.
 func (s *Settings) WithSavedCluster(name string) *Settings {
 	next := *s
 	if s.Origin("cluster.name") == "default" {

@@ -59,7 +59,8 @@ func isCutOff(condition string) bool {
 	return condition == membership.Minority.String() || condition == membership.Isolated.String()
 }
 
-// Resume continues from the State of an earlier process. If the node could not act then, that may have lasted until now.
+// Resume continues from the State of an earlier process. If the node could not act then, that may have lasted until
+// now.
 func (l *Failures) Resume(s State, now time.Time) {
 	l.State = s
 	if s.MayNotAct {
@@ -131,8 +132,8 @@ func (l *Failures) noteCondition(condition string, at time.Time) {
 	l.unconnected = unconnected
 }
 
-// Observe takes the node's condition and majority at a time. Call it regularly while failures are held, because no event
-// reports a change of the majority.
+// Observe takes the node's condition and majority at a time. Call it regularly while failures are held, because no
+// event reports a change of the majority.
 func (l *Failures) Observe(condition string, m httpapi.Majority, now time.Time) {
 	if l.Doubted.After(now) { // the clock was set back
 		l.Doubted = now
@@ -182,8 +183,8 @@ func (l *Failures) isDue(f Failure, now time.Time) bool {
 	return l.For == 0 || f.Ripe || !now.Before(since.Add(l.For))
 }
 
-// Due returns the failures that may be reported, oldest first, and drops those whose members are no longer failed in the
-// view. The others stay held until Done.
+// Due returns the failures that may be reported, oldest first, and drops those whose members are no longer failed in
+// the view. The others stay held until Done.
 func (l *Failures) Due(view *httpapi.Members, now time.Time) (due []httpapi.Event) {
 	failed := map[string]*httpapi.Member{}
 	for _, m := range view.Members {

@@ -20,8 +20,8 @@ func moment(text string) time.Time {
 	return start.Add(d)
 }
 
-// TestFailures plays lines "MOMENT KIND [NAME STATE|CONDITION]", and "MOMENT due [RESULT [pair]]", which asks a node with
-// that majority. What is reported stands after an arrow. The first line has the options.
+// TestFailures plays lines "MOMENT KIND [NAME STATE|CONDITION]", and "MOMENT due [RESULT [pair]]", which asks a node
+// with that majority. What is reported stands after an arrow. The first line has the options.
 func TestFailures(t *testing.T) {
 	for name, story := range map[string]string{
 		"it lasts": `10m

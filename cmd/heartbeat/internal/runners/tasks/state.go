@@ -16,12 +16,13 @@ import (
 	"heartbeat/gossip/diskfile/atomicfile"
 )
 
-// A hook's process may run as another user, so the runner stores its state: one line, which the runner never parses. The
-// process gets the last one on standard input, and writes new ones to stateFD.
+// A hook's process may run as another user, so the runner stores its state: one line, which the runner never parses.
+// The process gets the last one on standard input, and writes new ones to stateFD.
 
 const (
 	stateFD = 4
-	// stateVariable tells the process that stateFD is open. A runner that was started before an upgrade does not set it.
+	// stateVariable tells the process that stateFD is open. A runner that was started before an upgrade does not set
+	// it.
 	stateVariable = "TASK_STATE"
 	stateSuffix   = ".hook"
 )
@@ -93,8 +94,8 @@ func (o *Options) dropStates(declared func(name string) bool) {
 	}
 }
 
-// statePipe returns a pipe whose lines replace the stored state of a hook, and calls stored with each result. A slow disk
-// skips lines, and does not block the hook.
+// statePipe returns a pipe whose lines replace the stored state of a hook, and calls stored with each result. A slow
+// disk skips lines, and does not block the hook.
 func (o *Options) statePipe(readers *sync.WaitGroup, name string, stored func(error)) (*os.File, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
