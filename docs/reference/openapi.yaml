@@ -2894,8 +2894,7 @@ components:
           - $ref: '#/components/schemas/FenceBacklog'
           description: Present if leaders before `previous` must be fenced too.
         cause:
-          description: With `waiting`, one of `no_voters`, `no_quorum`, `held`, `expiring`, `not_eligible`, `full`
-            and `old_voters` (only from an agent of 0.12.0, while it has not heard from every voter).
+          description: With `waiting`, one of `no_voters`, `no_quorum`, `held`, `expiring`, `not_eligible` and `full`.
           type: string
         clock:
           description: Identifies the boot that this clock counts from. A client on another host cannot use the

@@ -749,8 +749,7 @@ fields:
     left_ms: Remaining lease time when the event was sent.
     reason: A human-readable description.
     to: With `asked`, the requested successor.
-    cause: With `waiting`, one of `no_voters`, `no_quorum`, `held`, `expiring`, `not_eligible`, `full` and `old_voters`
-      (only from an agent of 0.12.0, while it has not heard from every voter).
+    cause: With `waiting`, one of `no_voters`, `no_quorum`, `held`, `expiring`, `not_eligible` and `full`.
     previous: With `held` and `renewed`, the previous leader, if the voters know one. It can be this node.
     released: The previous leader stopped its work and released the lead, so it needs no fencing.
     unfenced: No previous leader is known, and the last holder released the lead before its fence succeeded. Fencing is

@@ -33,14 +33,14 @@ func TestNoticeOfDelaysIsRareOnlyForMembersThatHoldIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m *Monitor
 		notices := map[string]int{}
-		host := answeringHost{idleHost{view: viewOf(t, "current", "unlucky", "0.12.0")}, nil}
+		host := answeringHost{idleHost{view: viewOf(t, "current", "unlucky", "declining")}, nil}
 		began, every := time.Now(), noticeEvery(host.Known())
 		host.respond = func(member string, request message) {
 			if member == "unlucky" && time.Since(began) < every {
 				return
 			}
 			notices[member]++
-			m.receive(member, pack.Encode(message{ID: request.ID, Response: true, Delays: member != "0.12.0"}))
+			m.receive(member, pack.Encode(message{ID: request.ID, Response: true, Delays: member != "declining"}))
 		}
 		m = Component(host, Config{ProbeInterval: time.Second, ProbeTimeout: time.Second}).API.(*Monitor)
 		var w watch
@@ -51,7 +51,7 @@ func TestNoticeOfDelaysIsRareOnlyForMembersThatHoldIt(t *testing.T) {
 			m.notify(t.Context(), &w, nil)
 			time.Sleep(every + time.Second)
 		}
-		for member, want := range map[string]int{"current": 1, "unlucky": 1, "0.12.0": 5} {
+		for member, want := range map[string]int{"current": 1, "unlucky": 1, "declining": 5} {
 			if notices[member] != want {
 				t.Errorf("%s has received %d notices, want %d", member, notices[member], want)
 			}

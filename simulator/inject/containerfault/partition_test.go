@@ -111,7 +111,7 @@ func (e *fakeEngine) attach(w http.ResponseWriter, name string) {
 		e.mu.Lock()
 		if o.Step == e.failAt && strings.HasSuffix(name, "-2") {
 			reply = "no nftables\n"
-		} else if o.Step == stepPrepareOutbound { // as from the helper of 0.12.0
+		} else if o.Step == stepPrepareOutbound { // as from a helper of another version
 			reply = fmt.Sprintf("heartbeat: unknown step %q: use an image of the same heartbeat version\n", o.Step)
 		} else if o.Step == stepSweep {
 			e.swept++

@@ -38,7 +38,7 @@ var id = sync.OnceValue(func() string {
 	}
 	id := strings.TrimSpace(string(text))
 	if offset() != 0 {
-		id += "-host" // Kept for 0.12.0, which compares this name with its own
+		id += "-host" // 0.13.0 names the same clock so, and compares that name with its own
 	}
 	return id
 })

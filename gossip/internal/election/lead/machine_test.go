@@ -158,7 +158,6 @@ func (m *machine) send() {
 				to = other
 			}
 		}
-		o.Letter.Level = Level
 		letter := o.Letter.Encode()
 		m.world.carry(m, to, func() {
 			l, err := DecodeLetter(letter)

@@ -30,6 +30,9 @@ type Store struct {
 }
 
 // Each half begins with magic and version, the number of its write, and the length and sum of what follows.
+// sealMark precedes the saved state of a voter. Older files may lack it. MessagePack never uses this byte.
+const sealMark = 0xc1
+
 const (
 	storeFamily = "hbvoter"
 	storeMagic  = storeFamily + "1"

@@ -7,8 +7,8 @@ import (
 	"heartbeat/membership"
 )
 
-// Package joining notices a merge of two clusters, and gossips it. A notice without Via is from 0.12.0 or earlier, whose
-// healing joins any agent at a failed member's address.
+// Package joining notices a merge of two clusters, and gossips it. A notice without Via comes from a member list that
+// 0.12.0 or an earlier release has saved.
 
 // Merged converts the message to an input for the core.
 func Merged(m *wire.Merged) membership.Merged {

@@ -79,7 +79,7 @@ func TestHostsWithOneHomeHaveTheirOwnState(t *testing.T) {
 	}
 }
 
-// Each host either stays a member, or says what to do.
+// The upgrade loses the setting that allows plaintext. Each host either stays a member, or says what to do.
 func TestUpgradeOfAClusterWithoutAKey(t *testing.T) {
 	testtier.System(t)
 	_, old := buildCommit(t, lastRelease)
@@ -91,11 +91,11 @@ func TestUpgradeOfAClusterWithoutAKey(t *testing.T) {
 			var agents []*agent
 			for i := 1; i <= 3; i++ {
 				h := l.host(fmt.Sprintf("10.9.0.%d/24", i))
-				a := h.prepare(fmt.Sprint("n", i), "ENCRYPTION_KEYRING=")
+				a := h.prepare(fmt.Sprint("n", i), "ENCRYPTION_KEYRING=none")
 				a.binary = h.wrap(old)
 				a.env = append(a.env, "XDG_STATE_HOME="+t.TempDir())
 				if !saved {
-					a.set("DATA_DIR=")
+					a.set("DATA_DIR=none")
 				}
 				if i > 1 {
 					a.set(seed1)
@@ -110,6 +110,10 @@ func TestUpgradeOfAClusterWithoutAKey(t *testing.T) {
 					t.Fatal(err)
 				}
 				a.binary = hosts[i].program
+				a.set("ENCRYPTION_KEYRING")
+				if !saved {
+					a.set("DATA_DIR")
+				}
 				if saved || i > 0 {
 					wantIn(t, a.fails(), "set encryption.keyring to none on every member")
 					a.set("ENCRYPTION_KEYRING=none")
