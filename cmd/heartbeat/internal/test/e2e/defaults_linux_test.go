@@ -110,9 +110,9 @@ func TestUpgradeOfAClusterWithoutAKey(t *testing.T) {
 					t.Fatal(err)
 				}
 				a.binary = hosts[i].program
-				a.set("ENCRYPTION_KEYRING")
+				a.set("ENCRYPTION_KEYRING=")
 				if !saved {
-					a.set("DATA_DIR")
+					a.set("DATA_DIR=")
 				}
 				if saved || i > 0 {
 					wantIn(t, a.fails(), "set encryption.keyring to none on every member")
