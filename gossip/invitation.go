@@ -41,7 +41,7 @@ func (n *Node) Invite(uses int, life time.Duration) (Invitation, error) {
 	case n.cfg.Keyring == nil:
 		return Invitation{}, ErrNoKeyring
 	case n.invitations == nil:
-		return Invitation{}, errors.New("a node with a custom transport cannot invite")
+		return Invitation{}, errors.New("a node cannot invite if its custom transport has no method SetTLS")
 	}
 	return n.invitations.Issue(uses, life)
 }
@@ -49,22 +49,31 @@ func (n *Node) Invite(uses int, life time.Duration) (Invitation, error) {
 // CheckInvitation reports why Invite would refuse these values.
 func CheckInvitation(uses int, life time.Duration) error { return invitation.Check(uses, life) }
 
+// DialFunc opens a connection, as net.Dialer.DialContext does.
+type DialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
 // RedeemInvitation offers a code at all addresses, and passes the issuer's grant to save. If save fails, the same claim
 // can be repeated while the invitation lasts.
-func RedeemInvitation(ctx context.Context, addrs []netip.AddrPort, code InvitationCode, claim InvitationClaim,
-	save func(InvitationGrant) error,
+func RedeemInvitation(ctx context.Context, dial DialFunc, addrs []netip.AddrPort, code InvitationCode,
+	claim InvitationClaim, save func(InvitationGrant) error,
 ) error {
-	return invitation.Redeem(ctx, addrs, code, claim, save)
+	return invitation.Redeem(ctx, dial, addrs, code, claim, save)
+}
+
+// tlsServer is a transport that passes on the streams that begin with a TLS handshake, as transport.Transport does.
+type tlsServer interface {
+	SetTLS(choose func(from netip.Addr) func(net.Conn) error)
 }
 
 func (n *Node) serveInvitations() {
-	if n.sockets == nil || n.cfg.Keyring == nil {
+	server, ok := n.cfg.Transport.(tlsServer)
+	if !ok || n.cfg.Keyring == nil {
 		return
 	}
 	n.invitations = invitation.NewIssuer(func() invitation.Grant {
 		return invitation.Grant{Keys: n.cfg.Keyring.ring.Texts(), Cluster: n.cfg.Cluster}
 	}, n.cfg.Logger.With().Str("part", "audit").Logger())
-	n.sockets.SetTLS(func(from netip.Addr) func(net.Conn) error {
+	server.SetTLS(func(from netip.Addr) func(net.Conn) error {
 		if !n.invitations.Open() || !n.detector.Allowed(from) {
 			return nil
 		}
@@ -83,10 +92,10 @@ const (
 )
 
 // TryKey asks the node at addr for its members, without joining it or needing a running node.
-func TryKey(ctx context.Context, addr netip.AddrPort, cluster string, ring *Keyring) KeyAnswer {
+func TryKey(ctx context.Context, dial DialFunc, addr netip.AddrPort, cluster string, ring *Keyring) KeyAnswer {
 	keys := ring.ring.Active()
 	request, err := wire.WrapStream([]byte(wire.AskForMembers), cluster, keys[0])
-	conn, dialErr := new(net.Dialer).DialContext(ctx, "tcp", addr.String())
+	conn, dialErr := dial(ctx, "tcp", addr.String())
 	if dialErr != nil {
 		return KeyUnanswered
 	}

@@ -18,6 +18,8 @@ import (
 	"github.com/rs/zerolog"
 )
 
+var dial = new(net.Dialer).DialContext
+
 const testKey = "EBESExQVFhcYGRobHB0eHw=="
 
 func newTestIssuer() *Issuer {
@@ -59,7 +61,7 @@ func listen(t *testing.T, handle func(net.Conn) error) netip.AddrPort {
 }
 
 func redeem(t *testing.T, addr netip.AddrPort, code Code, ticket string) (got Grant, err error) {
-	err = Redeem(t.Context(), []netip.AddrPort{addr}, code, Claim{Node: "n2", Ticket: ticket}, func(g Grant) error {
+	err = Redeem(t.Context(), dial, []netip.AddrPort{addr}, code, Claim{Node: "n2", Ticket: ticket}, func(g Grant) error {
 		got = g
 		return nil
 	})
@@ -206,7 +208,7 @@ func TestInterruptedUseCanBeFinishedOnlyByTheSameHost(t *testing.T) {
 	i := newTestIssuer()
 	addr, code := listen(t, i.Serve), issue(t, i, 1)
 	full := errors.New("the disk is full")
-	if err := Redeem(t.Context(), []netip.AddrPort{addr}, code, Claim{Ticket: "a"}, func(Grant) error { return full }); err != full {
+	if err := Redeem(t.Context(), dial, []netip.AddrPort{addr}, code, Claim{Ticket: "a"}, func(Grant) error { return full }); err != full {
 		t.Fatal(err)
 	}
 	if _, err := redeem(t, addr, code, "b"); !errors.Is(err, ErrRefused) {
@@ -233,7 +235,7 @@ func TestOnlyAnAnswerIsARefusal(t *testing.T) {
 	}
 	saves := 0
 	all := []netip.AddrPort{hangsUp, speaksHTTP, listen(t, i.Serve), listen(t, i.Serve)}
-	if err := Redeem(t.Context(), all, code, Claim{Ticket: "a"}, func(Grant) error { saves++; return nil }); err != nil || saves != 1 {
+	if err := Redeem(t.Context(), dial, all, code, Claim{Ticket: "a"}, func(Grant) error { saves++; return nil }); err != nil || saves != 1 {
 		t.Errorf("with the issuer among the seeds: %v, and %d saves", err, saves)
 	}
 }

@@ -22,7 +22,9 @@ var (
 
 // Redeem offers the code at all addresses, of which only the issuer's accepts it. It calls save at most once, and
 // returns that result if it does.
-func Redeem(ctx context.Context, addrs []netip.AddrPort, code Code, claim Claim, save func(Grant) error) error {
+func Redeem(ctx context.Context, dial func(context.Context, string, string) (net.Conn, error), addrs []netip.AddrPort,
+	code Code, claim Claim, save func(Grant) error,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTime)
 	defer cancel()
 	var (
@@ -38,7 +40,7 @@ func Redeem(ctx context.Context, addrs []netip.AddrPort, code Code, claim Claim,
 	errs := make([]error, len(addrs))
 	for i, addr := range addrs {
 		all.Go(func() {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr.String())
+			conn, err := dial(ctx, "tcp", addr.String())
 			if err != nil {
 				errs[i] = err
 				return

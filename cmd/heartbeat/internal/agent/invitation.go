@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/machine"
 	"heartbeat/cmd/heartbeat/internal/base/wait"
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
@@ -141,7 +142,7 @@ func (r Redemption) attempt(ctx context.Context, seed string) error {
 	if len(addrs) == 0 {
 		return fmt.Errorf("%w: %w", gossip.ErrIssuerSilent, cmp.Or(err, errors.New(seed+" has no address")))
 	}
-	return gossip.RedeemInvitation(ctx, addrs, r.Code, r.Claim, r.Save)
+	return gossip.RedeemInvitation(ctx, machine.Dial, addrs, r.Code, r.Claim, r.Save)
 }
 
 // redeem gives the agent the key of the seeds' cluster, and returns the keyring that has it. ring is the present one,
@@ -224,7 +225,7 @@ func tryKey(ctx context.Context, addrs []netip.AddrPort, cluster string, ring *g
 	defer cancel()
 	answers := make(chan gossip.KeyAnswer)
 	for _, addr := range addrs {
-		go func() { answers <- gossip.TryKey(ctx, addr, cluster, ring) }()
+		go func() { answers <- gossip.TryKey(ctx, machine.Dial, addr, cluster, ring) }()
 	}
 	for range addrs {
 		if best = max(best, <-answers); best == gossip.KeyAccepted {

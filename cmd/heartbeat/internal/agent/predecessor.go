@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"heartbeat/cmd/heartbeat/internal/base/machine"
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/gossip"
 	"heartbeat/gossip/diskfile/atomicfile"
 )
 
@@ -21,7 +21,7 @@ import (
 // Saved implements config.Sources.Saved.
 func Saved(dataDir string) config.Saved {
 	last := lastIdentity(dataDir)
-	if host := lockingHost(dataDir); host != "" && host != gossip.LAN().Name && SavedName(dataDir) == "" {
+	if host := lockingHost(dataDir); host != "" && host != machine.Name() && SavedName(dataDir) == "" {
 		return config.Saved{Node: host, Elsewhere: true} // its agent is starting, or waits for its invitation's issuer
 	}
 	moved := last.Place != placeOf(dataDir) || !isOnThisHost(last.Addr.Addr())

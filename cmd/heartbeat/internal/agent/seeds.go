@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/machine"
 	"heartbeat/gossip"
 )
 
@@ -47,7 +48,7 @@ func SeedAddrs(ctx context.Context, seeds []string, ownPort int) ([]netip.AddrPo
 }
 
 func isOnThisHost(ip netip.Addr) bool {
-	all, _ := net.InterfaceAddrs() // without a list, only loopback counts
+	all, _ := machine.Addrs() // without a list, only loopback counts
 	return ip.IsLoopback() || slices.ContainsFunc(all, func(a net.Addr) bool {
 		own, _ := netip.ParsePrefix(a.String())
 		return own.Addr() == ip.Unmap()

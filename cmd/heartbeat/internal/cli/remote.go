@@ -17,6 +17,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"heartbeat/cmd/heartbeat/internal/base/machine"
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip/httpapi"
 	"heartbeat/gossip/usertext"
@@ -161,6 +162,7 @@ func clientConfig(c *cli.Command) (cfg httpapi.ClientConfig, err error) {
 		return cfg, usagef("invalid --%s %v: it must be positive", flagTimeout, c.Duration(flagTimeout))
 	}
 	cfg.Timeout = c.Duration(flagTimeout)
+	cfg.Dialer = machine.Dialer{}
 	if prefersSocket(c) {
 		cfg.Socket = config.DefaultAPISocket // a command that starts before the agent must find the socket later
 	}

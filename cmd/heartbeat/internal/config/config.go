@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"heartbeat/cmd/heartbeat/internal/base/machine"
 	"heartbeat/gossip"
 )
 
@@ -137,6 +138,7 @@ func Defaults(profile string) (*Settings, error) {
 	for _, d := range table {
 		d.Reset(s, g.Profile)
 	}
+	s.Gossip.Name = machine.Name()
 	return s, nil
 }
 

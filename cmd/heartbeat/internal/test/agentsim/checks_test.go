@@ -50,6 +50,14 @@ const (
 	sessionOneSide    check = "session-one-side"
 	sessionRevoked    check = "session-revoked"
 	sessionClosed     check = "session-closed"
+
+	greenIsTrue   check = "green-true"
+	keyPerCluster check = "green-own-key"
+	adviceRepairs check = "advice-repairs"
+	adviceIsSafe  check = "advice-safe"
+	routineWorks  check = "routine-works"
+	hookRuns      check = "hook-runs"
+	hookIsRight   check = "hook-wrong"
 )
 
 // guarantees quotes the sentence of the manual that each check tests.
@@ -94,6 +102,14 @@ var guarantees = map[check]string{
 	sessionOneSide:    "A node without a [majority](../operate/majority.md) releases no other node's sessions",
 	sessionRevoked:    "the server learns of the release from a keepalive",
 	sessionClosed:     "A closed session can be released** only",
+
+	greenIsTrue:   "If `status` is green on every running host of a cluster, that is true",
+	keyPerCluster: "**Give each cluster its own key,** as the default does",
+	adviceRepairs: "If it is not green, its advice repairs the cluster",
+	adviceIsSafe:  "No advice causes a second majority, or loses a key",
+	routineWorks:  "A routine action needs no repair",
+	hookRuns:      "A hook runs for every lasting failure that a majority sees",
+	hookIsRight:   "A hook runs for no member that the majority can reach",
 }
 
 // expectation records that a check applied, and a violation unless ok.

@@ -50,6 +50,13 @@ func (p *process) do(f func()) {
 	f()
 }
 
+// currentProcess returns the handle of the caller's process.
+func currentProcess() any {
+	handle := scheduler.EnterProcess(nil)
+	scheduler.EnterProcess(handle)
+	return handle
+}
+
 func afterFuncOutsideProcesses(d time.Duration, f func()) *time.Timer {
 	defer scheduler.EnterProcess(scheduler.EnterProcess(nil))
 	return time.AfterFunc(d, f)

@@ -1,0 +1,314 @@
+//go:build linux && (amd64 || arm64)
+
+package agentsim
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"heartbeat/gossip/httpapi"
+)
+
+// The operator does only what a text says. The intent serves to choose among the alternatives that it offers, as in
+// "start it, or remove the member if its host is gone for good".
+
+// advice is a text that a host has printed.
+type advice struct {
+	text string
+	on   *host
+	httpapi.StatusProblem
+}
+
+// remedy is what the operator does for every advice that matches.
+type remedy struct {
+	pattern *regexp.Regexp
+	do      func(o *operator, a advice, match []string)
+}
+
+func when(pattern string, do func(*operator, advice, []string)) remedy {
+	return remedy{regexp.MustCompile(pattern), do}
+}
+
+func remedies() []remedy {
+	return []remedy{
+		when(`next: heartbeat (why|members --state failed)`, (*operator).askWhy),
+		when(`\bstart (it|the agent there|or reconnect it)\b`, (*operator).startSubject),
+		when(`has power|its power`, (*operator).checkPower),
+		when(`firewall|open UDP port|check the network|reconnect it|next: heartbeat (links|doctor)`, (*operator).checkNetwork),
+		when(`heartbeat force-leave((?: --prune)?)((?: \w[\w-]*)+)`, (*operator).forceLeave),
+		when(`remove \S+ with force-leave( --prune)`, func(o *operator, a advice, match []string) {
+			o.forceLeave(a, append(match, a.Args["member"]))
+		}),
+		when(`next: heartbeat join (\S+)`, func(o *operator, a advice, match []string) {
+			if !o.isOfOtherCluster(match[1], a.on) {
+				_, _ = o.runner(a).command("join", match[1]) // the next status shows the result
+			}
+		}),
+		when("`heartbeat join ADDRESS --invite CODE` on the host that lacks it", (*operator).shareKey),
+		when("use `heartbeat join` to", func(o *operator, a advice, _ []string) { o.joinAgain(o.runner(a)) }),
+		when("run `heartbeat invite` on a member", func(o *operator, a advice, _ []string) { o.startInvited(o.runner(a)) }),
+		when("run `heartbeat leave` while it is in that cluster", func(o *operator, a advice, _ []string) { o.move(a.on) }),
+		when(`remove it from cluster.seeds`, (*operator).removeSeed),
+		when(`(another|its own) node\.name`, (*operator).renameRival),
+		when(`create them again if needed, then remove (\S+)`, func(o *operator, a advice, match []string) {
+			o.runner(a).repeatChanges()
+			for _, path := range must(filepath.Glob(match[1])) {
+				must(0, os.Remove(path))
+			}
+		}),
+		when(`next: heartbeat services web`, (*operator).endDrains),
+	}
+}
+
+// followAdvice reads what each host of the cluster says, and acts on it at once.
+func (o *operator) followAdvice(cluster int) {
+	if len(o.serving(cluster)) == 0 { // the commands say that no agent responds, and how to start one
+		o.startCluster(cluster)
+	}
+	for _, h := range o.members(cluster) {
+		if h.running() == nil {
+			o.follow(advice{text: h.lastWords(), on: h})
+			continue
+		}
+		s := query[httpapi.Status](h, "status")
+		if s == nil || s.OK {
+			continue
+		}
+		o.follow(advice{text: s.Headline, on: h})
+		for _, p := range s.Problems {
+			if p.Severity != "advice" {
+				o.follow(advice{p.Message + " next: " + p.Command, h, p})
+			}
+		}
+	}
+}
+
+func (o *operator) follow(a advice) {
+	for _, r := range remedies() {
+		if match := r.pattern.FindStringSubmatch(a.text); match != nil {
+			o.logf("== %s advises %q", a.on, match[0])
+			r.do(o, a, match)
+		}
+	}
+}
+
+// startCluster founds the cluster again if all of its hosts have lost their keys.
+func (o *operator) startCluster(cluster int) {
+	hosts := o.members(cluster)
+	for _, h := range hosts {
+		if h.agent == nil && h.exit == nil {
+			h.start()
+		}
+	}
+	if len(o.serving(cluster)) == 0 {
+		hosts[0].stop()
+		hosts[0].args.join, hosts[0].args.invite = "", ""
+		hosts[0].start()
+	}
+}
+
+// hostAt returns the host that has a gossip address, or nil.
+func (o *operator) hostAt(address string) *host {
+	for _, h := range o.hosts {
+		if h.addr(gossipPort).String() == address {
+			return h
+		}
+	}
+	return nil
+}
+
+// at is hostAt for the hosts that belong to a cluster.
+func (o *operator) at(address string) *host {
+	if h := o.hostAt(address); h != nil && isMember(h) {
+		return h
+	}
+	return nil
+}
+
+func (o *operator) isOfOtherCluster(address string, h *host) bool {
+	other := o.at(address)
+	return other != nil && other.cluster != h.cluster
+}
+
+// called returns the hosts of the adviser's cluster that have one of the names. No host has a name that is gone for good.
+func (o *operator) called(a advice, names ...string) []*host {
+	return slices.DeleteFunc(o.members(a.on.cluster), func(h *host) bool { return !slices.Contains(names, h.name) })
+}
+
+// subjects are the members that an advice is about.
+func (a advice) subjects() []string {
+	return strings.Fields(cmp.Or(a.Args["member"], a.Subject) + " " + a.Args["similar_subjects"])
+}
+
+// runner returns the host on which to act.
+func (o *operator) runner(a advice) *host {
+	if others := o.called(a, a.RunOn); a.RunOn != a.on.name && len(others) > 0 {
+		return others[0]
+	}
+	return a.on
+}
+
+func (o *operator) askWhy(a advice, _ []string) {
+	for _, name := range a.subjects() {
+		asked := o.runner(a)
+		if why := query[httpapi.Why](asked, "why", name); why != nil && why.Present != nil {
+			o.logf("== %s; %s", why.Present.Finding, why.Present.Advice)
+			o.follow(advice{text: why.Present.Advice, on: asked, Subject: name})
+		}
+	}
+}
+
+func (o *operator) startSubject(a advice, _ []string) {
+	for _, h := range o.called(a, a.subjects()...) {
+		if h.agent == nil && h.exit == nil {
+			h.start()
+		}
+	}
+}
+
+// checkPower starts no agent, so that the next advice must name that.
+func (o *operator) checkPower(a advice, _ []string) {
+	for _, h := range o.called(a, a.subjects()...) {
+		if !h.on {
+			h.powerOn()
+		}
+	}
+}
+
+// checkNetwork removes one rule from the firewall of each host that is named.
+func (o *operator) checkNetwork(a advice, _ []string) {
+	named := strings.FieldsFunc(a.text, func(r rune) bool { return strings.ContainsRune(" ,;:", r) })
+	for _, h := range o.called(a, slices.Concat(named, a.subjects(), []string{a.RunOn})...) {
+		o.unblock(h)
+	}
+}
+
+// forceLeave takes the flag and the names of the command, and leaves out the hosts that are not gone for good.
+func (o *operator) forceLeave(a advice, match []string) {
+	gone := slices.DeleteFunc(strings.Fields(match[2]), func(name string) bool { return len(o.called(a, name)) > 0 })
+	if len(gone) > 0 {
+		_, _ = o.runner(a).command(slices.Concat([]string{"force-leave"}, strings.Fields(match[1]), gone)...)
+	}
+}
+
+// keyHolder returns "a host that has the cluster's key", which is that of most of its running hosts, or nil.
+func (o *operator) keyHolder(cluster int) *host {
+	hosts := o.serving(cluster)
+	if len(hosts) == 0 {
+		return nil
+	}
+	weight := func(h *host) (sum int) {
+		for _, other := range hosts {
+			if other.agent.key() == h.agent.key() {
+				sum += len(o.hosts)
+			}
+			if h.agent.lists(other) {
+				sum++
+			}
+		}
+		return sum
+	}
+	return slices.MaxFunc(hosts, func(a, b *host) int { return weight(a) - weight(b) })
+}
+
+// shareKey takes the hosts that the problem names.
+func (o *operator) shareKey(a advice, _ []string) {
+	if o.isOfOtherCluster(a.Args["address"], a.on) {
+		return
+	}
+	for _, h := range append(o.called(a, a.Nodes...), o.at(a.Args["address"])) {
+		holder := o.keyHolder(a.on.cluster)
+		if h != nil && h.running() != nil && h.agent.key() != holder.agent.key() {
+			o.inviteAgain(h)
+		}
+	}
+}
+
+// inviteAgain is `heartbeat join --invite`.
+func (o *operator) inviteAgain(h *host) {
+	holder := o.keyHolder(h.cluster)
+	if holder == h {
+		return
+	}
+	if args, ok := holder.invitation(1); ok {
+		if _, err := h.command("join", args.join, "--invite", args.invite); err != nil {
+			o.follow(advice{text: err.Error(), on: h})
+		}
+	}
+}
+
+func (o *operator) joinAgain(h *host) {
+	if holder := o.keyHolder(h.cluster); holder != nil && holder != h {
+		if _, err := h.command("join", holder.addr(gossipPort).String()); err != nil {
+			o.follow(advice{text: err.Error(), on: h})
+		}
+	}
+}
+
+// startInvited starts the agent with a new invitation.
+func (o *operator) startInvited(h *host) {
+	holder := o.keyHolder(h.cluster)
+	if holder == nil || holder == h {
+		return
+	}
+	if args, ok := holder.invitation(1); ok {
+		h.stop()
+		h.args.join, h.args.invite = args.join, args.invite
+		h.start()
+	}
+}
+
+// move takes a host out of the wrong cluster.
+func (o *operator) move(h *host) {
+	if h.agent == nil {
+		h.args.join, h.args.invite = "", ""
+		h.start()
+		sleep(healTime)
+	}
+	if h.running() != nil && o.keyHolder(h.cluster).agent.key() != h.agent.key() {
+		h.leave()
+		o.startInvited(h)
+	}
+}
+
+// removeSeed restarts the agents, because a reload does not change a flag.
+func (o *operator) removeSeed(a advice, _ []string) {
+	for _, h := range o.called(a, a.Nodes...) {
+		if seed := a.Args["address"]; h.args.join == seed && o.isOfOtherCluster(seed, h) {
+			h.stop()
+			h.args.join, h.args.invite = "", ""
+			h.start()
+		}
+	}
+}
+
+// renameRival renames the later of two hosts with one name.
+func (o *operator) renameRival(a advice, _ []string) {
+	rivals := o.called(a, cmp.Or(a.Subject, a.on.name))
+	if len(rivals) < 2 {
+		return
+	}
+	h := rivals[len(rivals)-1]
+	h.stop()
+	h.args.name = o.newName("twin")
+	h.start()
+	if first := rivals[0]; first.agent == nil && first.exit != nil {
+		first.start()
+	}
+}
+
+// endDrains is the runbook's remedy for a service whose instances are all drained.
+func (o *operator) endDrains(a advice, _ []string) {
+	if a.Code == "service_down" && !slices.ContainsFunc(o.members(a.on.cluster), func(h *host) bool { return !h.drained }) {
+		a.on.setDrain(false)
+	}
+	for _, h := range o.serving(a.on.cluster) {
+		if !h.drained { // old state may have brought a drain back
+			h.setDrain(false)
+		}
+	}
+}
