@@ -22,11 +22,24 @@ func (s *Server) present(ctx context.Context, why *Why, m membership.Member) *Pr
 	}
 	p := &Present{At: found.At.UTC(), Result: string(found.Presence)}
 	p.Finding, p.Advice = wordPresence(why, m, found)
+	if mayBeGone(why, m, found.Presence) {
+		p.Advice += "; only if it is gone for good, run: " + status.ForceLeaveCommand([]string{m.Name})
+	}
 	if reason := s.addressProblem(ctx, m, found.Presence); reason != "" {
 		p.Finding = fmt.Sprintf("%s does not answer at %v, but has just reported: %s", m.Name, m.Addr, reason)
 		p.Advice = fmt.Sprintf("correct that on %s; `heartbeat doctor` there tests its address", m.Name)
 	}
 	return p
+}
+
+// mayBeGone reports whether a failed member has shown no sign of life. A node that is cut off cannot tell.
+func mayBeGone(why *Why, m membership.Member, found links.Presence) bool {
+	absent := found == links.Silent || found == links.Stopped || found == links.Replaced
+	return absent && m.State == membership.Failed && !isCutOff(why)
+}
+
+func isCutOff(why *Why) bool {
+	return why.Condition == membership.Minority.String() || why.Condition == membership.Isolated.String()
 }
 
 // addressProblem returns a member's own report that its advertised address does not work, as status shows it. A probe
@@ -44,7 +57,6 @@ func (s *Server) addressProblem(ctx context.Context, m membership.Member, found 
 // wordPresence says what was found, and what to do. The simulation of whole agents judges each finding.
 func wordPresence(why *Why, m membership.Member, found links.Examination) (finding, advice string) {
 	name, self, port := m.Name, why.Node, m.Addr.Port()
-	cutOff := why.Condition == membership.Minority.String() || why.Condition == membership.Isolated.String()
 	switch found.Presence {
 	case links.Answers:
 		finding, advice = name+" answers probes", "wait a few seconds; if it is not alive then, read its log"
@@ -75,7 +87,7 @@ func wordPresence(why *Why, m membership.Member, found links.Examination) (findi
 			finding += fmt.Sprintf("; its last packet arrived %s ago", cause.Span(found.At.Sub(found.LastHeard)))
 		}
 		advice = fmt.Sprintf("check that %v has power and network, and that no firewall drops port %d", m.Addr.Addr(), port)
-		if cutOff {
+		if isCutOff(why) {
 			advice = fmt.Sprintf("check the network of %s first, then that of %v and its power", self, m.Addr.Addr())
 		}
 	}

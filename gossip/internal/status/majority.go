@@ -42,11 +42,11 @@ func (s *Survey) MajorityHeadline() string {
 	slices.SortFunc(missing, words.Compare)
 	missing = slices.Compact(missing)
 	return fmt.Sprintf("%s %s, which may still be running; only if known to be gone for good, run: %s",
-		waiting, someOf(missing), forceLeaveCommand(missing))
+		waiting, someOf(missing), ForceLeaveCommand(missing))
 }
 
-// forceLeaveCommand lists names, because a node without a majority accepts no selection.
-func forceLeaveCommand(names []string) string {
+// ForceLeaveCommand lists names, because a node without a majority accepts no selection.
+func ForceLeaveCommand(names []string) string {
 	const maxNamed = 20 // that still make a readable command
 	if len(names) > maxNamed {
 		return "heartbeat force-leave $(" + missingCommand + ")"

@@ -201,7 +201,8 @@ func (a *agent) redeem(ctx context.Context, s *config.Settings, seeds []string, 
 			return record.with(code).save(s.DataDir)
 		},
 		Waiting: func(err error, next time.Duration) {
-			a.log.Warn().Str("error", oneLine(err)).Stringer("next_try_in", next).Msg("cannot redeem the invitation yet")
+			a.log.Warn().Str("error", oneLine(err)).Stringer("next_try_in", next).
+				Msg("cannot redeem the invitation yet; if its issuer is gone, run `heartbeat invite` on a member for a new one")
 		},
 	}.Run(ctx)
 	return ring, err

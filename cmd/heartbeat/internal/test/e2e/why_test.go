@@ -47,7 +47,8 @@ func TestWhySaysWhatHasTheAddressNow(t *testing.T) {
 	t.Parallel()
 	agents := startCluster(t, 3)
 	n1, port := agents[0], fmt.Sprint("NETWORK_PORT=", killLast(t, agents).Port())
-	eventually(t, n1.prints("Now:  the host of n3 is up and refuses packets, so its agent is not running\nNext: start the agent", "why", "n3"))
+	eventually(t, n1.prints("Now:  the host of n3 is up and refuses packets, so its agent is not running\nNext: start the agent there; if it "+
+		"runs, check the firewall; only if it is gone for good, run: heartbeat force-leave n3", "why", "n3"))
 
 	for _, c := range []struct{ name, setting, want string }{
 		{"n3", "ENCRYPTION_KEYRING=" + keyring(t), "a node with another key"},
