@@ -49,7 +49,7 @@ func self() (process, error) {
 
 func (procFS) Look(p process) (status, error) {
 	dir := "/proc/" + strconv.Itoa(p.pid)
-	stat, err := readStat(dir + "/stat")
+	stat, err := readAcrossExec(func() (procStat, error) { return readStat(dir + "/stat") })
 	switch {
 	case isGone(err):
 		return status{gone: true}, nil
@@ -124,6 +124,17 @@ type procStat struct {
 // runs a new program, as the gate does.
 func (s procStat) dead() bool {
 	return s.state == 'X' || s.state == 'Z' && s.threads <= 1
+}
+
+// readAcrossExec confirms the end of a process. When a thread other than the first calls exec, the kernel gives it the
+// process's ID, and then releases the first thread. A read that began before that can show the released thread, which
+// is dead. The next read finds its successor.
+func readAcrossExec(read func() (procStat, error)) (procStat, error) {
+	stat, err := read()
+	if err == nil && stat.dead() {
+		return read()
+	}
+	return stat, err
 }
 
 // readStat reads a stat file of /proc. The second field, the program's name in

@@ -20,3 +20,24 @@ func TestDead(t *testing.T) {
 		}
 	}
 }
+
+func TestExecIsNotTakenForAnExit(t *testing.T) {
+	running, released, zombie := procStat{state: 'R', threads: 1}, procStat{state: 'X'}, procStat{state: 'Z', threads: 1}
+	for _, c := range []struct {
+		reads []procStat
+		dead  bool
+	}{
+		{[]procStat{released, running}, false},
+		{[]procStat{{state: 'Z'}, running}, false},
+		{[]procStat{zombie, zombie}, true},
+	} {
+		next := 0
+		stat, err := readAcrossExec(func() (procStat, error) {
+			next++
+			return c.reads[next-1], nil
+		})
+		if err != nil || stat.dead() != c.dead {
+			t.Errorf("after %+v, dead is %v: %v", c.reads, stat.dead(), err)
+		}
+	}
+}

@@ -46,6 +46,8 @@ type supervisor struct {
 	waiting string
 	passed  bool
 	ended   time.Time
+	// ran is the last process that was seen with the agent's command line.
+	ran process
 	// changed is closed and made anew with each change of the above.
 	changed chan struct{}
 }
@@ -191,12 +193,21 @@ func (s *supervisor) stateOf(p process, waiting string) (string, error) {
 		return Stopped, nil
 	}
 	command, err := s.procs.Command(p)
-	switch {
-	case errors.Is(err, os.ErrProcessDone):
+	if errors.Is(err, os.ErrProcessDone) {
 		return Stopped, nil
-	case err != nil:
+	}
+	if err != nil {
 		return "", err
-	case command == "" || command == waiting:
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// A command line is empty while the gate becomes the agent, and again while the agent exits. An agent that exits
+	// still has its ports, so it runs until it is gone.
+	if command != "" && command != waiting {
+		s.ran = p
+	}
+	switch {
+	case s.ran != p:
 		return Held, nil
 	case now.stopped:
 		return Frozen, nil
@@ -341,11 +352,13 @@ func (s *supervisor) start(ctx context.Context, env map[string]string) (time.Tim
 	if err != nil {
 		return time.Time{}, err
 	}
-	state := Held
+	var state string
+	var stateErr error
 	at, _, err := s.settle(ctx, p, "run the agent", func(status) bool {
-		state, err = s.stateOf(p, waiting)
-		return err != nil || state != Held
+		state, stateErr = s.stateOf(p, waiting)
+		return stateErr != nil || state != Held
 	})
+	err = errors.Join(err, stateErr)
 	if err == nil && state == Stopped {
 		s.forget(p)
 		err = stateProblem("the process at the gate exited before it ran the agent", "check the log of the agent's container")

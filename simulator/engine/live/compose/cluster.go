@@ -2,6 +2,7 @@ package compose
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -57,7 +58,7 @@ func (c *cluster) Start(ctx context.Context, i int, seeds []int) (time.Time, err
 		return at, err
 	}
 	m.pid.Store(int64(agent.PID))
-	return at, m.answer(ctx, agent)
+	return at, m.answer(ctx, agent, answerPatience)
 }
 
 // complete waits for the end of a change even when ctx ends meanwhile: one that was given up may still arrive, after what tidies up behind the run.
@@ -69,16 +70,19 @@ func complete(ctx context.Context, change func(context.Context) (time.Time, erro
 }
 
 // answer waits until the agent's API answers.
-func (m *member) answer(ctx context.Context, agent sidecar.Agent) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, answerPatience, fmt.Errorf("the agent's API did not respond within %v", answerPatience))
-	defer cancel()
+func (m *member) answer(ctx context.Context, agent sidecar.Agent, patience time.Duration) error {
+	advice := "see docker compose logs sim" + strings.TrimPrefix(m.name, "n")
+	deadline := time.Now().Add(patience)
 	for {
 		if m.hasEnded(agent) {
-			return fmt.Errorf("the agent exited immediately: see docker compose logs sim%s", strings.TrimPrefix(m.name, "n"))
+			return errors.New("the agent exited immediately: " + advice)
 		}
 		_, err := m.api.Info(ctx)
 		if err == nil || !passing(err) {
 			return err
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("the agent's API did not respond within %v: %w; %s", patience, err, advice)
 		}
 		if err := wait.Sleep(ctx, retry); err != nil {
 			return err

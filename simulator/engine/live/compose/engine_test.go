@@ -200,6 +200,17 @@ func TestStartOfAnAgentThatDies(t *testing.T) {
 	}
 }
 
+func TestSilentAgentIsReportedWithItsLastError(t *testing.T) {
+	c, fakes := newCluster(t)
+	agent := sidecar.Agent{State: sidecar.Frozen, PID: 10}
+	fakes[1].look(func() { fakes[1].agent = agent })
+	c.members[1].pid.Store(int64(agent.PID))
+	err := c.members[1].answer(t.Context(), agent, time.Millisecond)
+	if err == nil || !strings.HasSuffix(err.Error(), "within 1ms: it does not run; see docker compose logs sim2") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 // An agent that ends by itself is not let go again, and its end is noticed.
 func TestEnded(t *testing.T) {
 	c, fakes := newCluster(t)
