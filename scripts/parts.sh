@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Runs the given make targets one at a time, and ends with a summary. The summary repeats the first lines of each
-# failure, because a crash names no test, and a long log may be cut.
+# failure and the program's errors in it, because a crash names no test, and a long log may be cut.
 #
 # A part is 'TARGET [VARIABLE=VALUE...] [needs THING...]'. A THING is root, Docker, a program, or a $VARIABLE. Without
 # it the part is skipped, which is a failure if CI=true.
 set -uo pipefail
 log=$(mktemp) || exit
 trap 'rm -f "$log"' EXIT
-failure='^( *--- FAIL|FAIL.|panic: |fatal error: |SIG[A-Z]+: |signal: |ThreadSanitizer|WARNING: DATA RACE|make.*Error)'
+failure='^( *--- FAIL| +heartbeat: |FAIL.|panic: |fatal error: |SIG[A-Z]+: |signal: |ThreadSanitizer|WARNING: DATA RACE|make.*Error)'
 
 has() {
 	case $1 in
@@ -35,7 +35,7 @@ for entry in "$@"; do
 	else
 		status=1
 		summary+=("FAILED  make $part ($SECONDS s)")
-		summary+=("$(grep -aE -m 10 -A 4 "$failure" "$log" | grep -av '^ok' | cut -c -200 | sed 's/^/        /')")
+		summary+=("$(grep -aE -m 10 -A 4 "$failure" "$log" | grep -av '^ok' | cut -c -300 | sed 's/^/        /')")
 	fi
 	total=$((total + SECONDS))
 done

@@ -34,3 +34,18 @@ func TestPartsNeverCallsASkippedPartPassed(t *testing.T) {
 		}
 	}
 }
+
+func TestSummaryHasAnErrorFromTheEndOfALongFailure(t *testing.T) {
+	dir := t.TempDir()
+	const makefile = "bad:\n\t@echo '--- FAIL: TestLong'; seq 100; echo '    heartbeat: the cause'; false\n"
+	if err := os.WriteFile(filepath.Join(dir, "Makefile"), []byte(makefile), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	script, _ := filepath.Abs("parts.sh")
+	cmd := exec.Command(script, "bad")
+	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH")}
+	out, _ := cmd.CombinedOutput() // the part fails
+	if _, summary, _ := strings.Cut(string(out), "=== summary"); !strings.Contains(summary, "heartbeat: the cause") {
+		t.Errorf("the summary lacks the error:\n%s", out)
+	}
+}

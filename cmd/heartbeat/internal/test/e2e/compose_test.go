@@ -42,9 +42,28 @@ func (p *project) run(timeout time.Duration, argv ...string) (string, error) {
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	cmd.WaitDelay = 10 * time.Second
 	if err := cmd.Run(); err != nil {
-		return out.String(), fmt.Errorf("%s: %w\n%s%s", strings.Join(argv, " "), err, &out, &errs)
+		return out.String(), fmt.Errorf("%s: %w\n%s", strings.Join(argv, " "), err, errorFirst(out.String()+errs.String()))
 	}
 	return out.String(), nil
+}
+
+var programError = regexp.MustCompile(`(?m)^(heartbeat|panic|fatal error): `)
+
+// errorFirst moves the program's error, and all that follows it, to the top of its output. CI cuts a long failure.
+func errorFirst(output string) string {
+	at := programError.FindStringIndex(output)
+	if at == nil || at[0] == 0 {
+		return output
+	}
+	return output[at[0]:] + "--- before that ---\n" + output[:at[0]]
+}
+
+func TestErrorComesFirst(t *testing.T) {
+	p := &project{t: t}
+	_, err := p.run(time.Minute, "sh", "-c", "seq 100; seq 100 >&2; echo 'heartbeat: the cause' >&2; exit 2")
+	if lines := strings.Split(fmt.Sprint(err), "\n"); len(lines) < 202 || lines[1] != "heartbeat: the cause" {
+		t.Errorf("the error is %v", err)
+	}
 }
 
 func (p *project) must(timeout time.Duration, argv ...string) string {

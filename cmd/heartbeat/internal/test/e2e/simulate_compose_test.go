@@ -64,7 +64,7 @@ func (p *simulated) testEightNodes(t *testing.T) {
 		t.Error("the fault was not narrated while it lasted")
 	}
 	if err := wait(); err != nil {
-		t.Fatalf("%v\n%s", err, out.String())
+		t.Fatalf("%v\n%s%s", err, errorFirst(out.String()), p.logs())
 	}
 	wantIn(t, out.String(), "is suspected by", "is declared failed by", "end of partition", "HOLDS", "of 8 nodes", ": compose engine")
 	if n := len(p.processes()); n != 10 {
@@ -156,6 +156,16 @@ func (p *simulated) simulate(args ...string) []string {
 	return p.with(append([]string{"run", "-T", "--rm", "simulate"}, args...)...)
 }
 
+// logs returns the end of each node's logs, which are removed with the containers.
+func (p *simulated) logs() string {
+	services := strings.Fields("net1 sim1 net2 sim2 net3 sim3 net4 sim4 net5 sim5")
+	out, err := p.run(time.Minute, p.with(append([]string{"logs", "--no-color", "--tail", "30"}, services...)...)...)
+	if err != nil {
+		out = err.Error()
+	}
+	return "--- logs ---\n" + out
+}
+
 func exitCode(err error) int {
 	if err == nil {
 		return 0
@@ -185,7 +195,7 @@ func (p *simulated) testScenario(t *testing.T, name string) {
 	dir := "reports/compose-" + name // after the scenario's name
 	out, err := p.run(4*time.Minute, p.simulate("reports/"+name+".yaml")...)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%v%s", err, p.logs())
 	}
 	wantIn(t, out, "docker compose run --rm simulate reports/"+name+".yaml\n", "HOLDS", "of 5 nodes", ": compose engine", dir+"/report.html")
 	uid, gid := owner()
