@@ -23,8 +23,12 @@ type Experiment struct {
 	timing oracle.Timing
 }
 
-// options are what this program knows about scenarios.
-var options = scenario.Options{CheckSetting: CheckSetting, Detectors: append(gossip.Detectors(), scenario.Upstream, scenario.Replacement)}
+// options are what this program knows about scenarios. They encrypt by default because agents do.
+var options = scenario.Options{
+	CheckSetting: CheckSetting,
+	Detectors:    append(gossip.Detectors(), scenario.Upstream, scenario.Replacement),
+	Encryption:   true,
+}
 
 // CheckSetting says what is wrong with a setting of the nodes, or nil.
 func CheckSetting(key, value string) error {

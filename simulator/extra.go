@@ -75,7 +75,7 @@ func extraFor(exps []*Experiment, arms []result.Arm) (x extra) {
 	slow := false
 	for i, e := range exps {
 		has := func(is func(scenario.Step) bool) bool { return slices.ContainsFunc(e.Scenario.Timeline, is) }
-		x.Freezes = x.Freezes || !has(func(s scenario.Step) bool { return s.For > 0 && s.Unwell == nil })
+		x.Freezes = x.Freezes || !has(func(s scenario.Step) bool { return s.For.Max > 0 && s.Unwell == nil })
 		x.Killed = x.Killed || !has(func(s scenario.Step) bool { return s.Kill != nil && !s.Kill.Machine })
 		x.DeadHost = x.DeadHost || !has(func(s scenario.Step) bool { return s.Kill != nil && s.Kill.Machine })
 		interval, _ := time.ParseDuration(arms[i].Result.Settings["probe.interval"]) // the node has accepted it
@@ -130,7 +130,7 @@ func (e *Experiment) withExtra(x extra) *Experiment {
 	if x.Freezes {
 		for _, length := range []time.Duration{4 * time.Second, 10 * time.Second} {
 			pause := &scenario.Pause{Nodes: next(), Machine: true}
-			sc.Timeline = append(sc.Timeline, scenario.Step{At: sc.Duration, For: length, Pause: pause})
+			sc.Timeline = append(sc.Timeline, scenario.Step{At: sc.Duration, For: exactly(length), Pause: pause})
 			sc.Duration += length + 16*time.Second
 		}
 	}
@@ -150,6 +150,8 @@ func (e *Experiment) withExtra(x extra) *Experiment {
 	changed.Scenario, changed.extra = &sc, x
 	return &changed
 }
+
+func exactly(d time.Duration) scenario.DurationRange { return scenario.DurationRange{Min: d, Max: d} }
 
 // runExtra fills in Extra for arms that have all finished.
 func runExtra(ctx context.Context, x extra, exps []*Experiment, done []result.Arm, opts Options) (partial bool, err error) {

@@ -53,6 +53,9 @@ func faultLines(sc *scenario.Scenario, runs []oracle.RunResult) (lines []result.
 	rest := result.Fault{Steps: []int{}, Fault: "no fault"}
 	if sc.Network.Loss > 0 {
 		rest.Fault += ", only " + sc.Network.Loss.String() + " loss"
+		if sc.Network.Burst > 0 {
+			rest.Fault += " in bursts"
+		}
 	}
 	fill(sc, &rest, runs, roles{})
 	if len(lines) == 0 || len(rest.Rows) > 0 || rest.Leaderless.Longest+rest.Misrouted.Longest+rest.Missing.Longest > 0 {
@@ -88,7 +91,7 @@ func faultName(sc *scenario.Scenario, step int, accounts []oracle.FaultResult) s
 		}
 		down = min(down, a.Lasted)
 	}
-	if sc.Timeline[step].For > 0 || down.Never() {
+	if sc.Timeline[step].For.Max > 0 || down.Never() {
 		return name
 	}
 	return name + ", down for " + strings.ReplaceAll(down.String(), " ", "")

@@ -98,9 +98,9 @@ func (o *occurrence) victim(node int) bool {
 // explains follows the list in docs/reference/results.md: 3 is its first item, and 0 none.
 func (o *occurrence) explains(e traced) int {
 	switch {
-	case o.For == 0 && o.victim(e.subject):
+	case o.For.Max == 0 && o.victim(e.subject):
 		return 3
-	case o.For == 0, o.victim(e.observer) == o.victim(e.subject):
+	case o.For.Max == 0, o.victim(e.observer) == o.victim(e.subject):
 		return 0
 	case o.Partition != nil, o.Link != nil && o.Link.Cut, o.Pause != nil && o.victim(e.subject):
 		return 2
@@ -112,11 +112,11 @@ type occurrences []*occurrence
 
 func occurrencesOf(sc *scenario.Scenario) (all occurrences) {
 	for i, st := range sc.Timeline {
-		length := st.For
+		length := st.For.Max
 		switch {
 		case st.Restart != nil:
 			length = st.Restart.Down
-		case st.For == 0:
+		case st.For.Max == 0:
 			length = time.Hour
 		case st.Flap != nil:
 			for from := st.At; from < st.At+length; from += st.Flap.Down + st.Flap.Up {
@@ -136,7 +136,7 @@ func occurrencesOf(sc *scenario.Scenario) (all occurrences) {
 // down returns the occurrence for which a node is down at some time in a period, or nil.
 func (all occurrences) down(node int, from, to time.Duration) *occurrence {
 	for _, o := range all {
-		if o.For == 0 && o.victim(node) && o.from <= to && from < o.to {
+		if o.For.Max == 0 && o.victim(node) && o.from <= to && from < o.to {
 			return o
 		}
 	}
@@ -175,7 +175,7 @@ func (all occurrences) cause(e traced, suspected time.Duration) *occurrence {
 		}
 	}
 	for _, o := range recent {
-		if o.For > 0 || o.from > since || o.to <= e.at {
+		if o.For.Max > 0 || o.from > since || o.to <= e.at {
 			return o
 		}
 	}
@@ -380,7 +380,7 @@ func (all occurrences) listsThroughout(o *occurrence, last traced, events []trac
 	if o.explains(last) == 0 || all.down(last.observer, o.from, last.at) != nil {
 		return false
 	}
-	if o.For > 0 && all.down(last.subject, last.at, last.at) != nil {
+	if o.For.Max > 0 && all.down(last.subject, last.at, last.at) != nil {
 		return false
 	}
 	var state traced

@@ -23,7 +23,7 @@ func whyUntested(sc *scenario.Scenario, e *scenario.Expectation, runs []oracle.R
 	case e.BriefOutages != nil:
 		brief := cmp.Or(sc.BriefOutage, scenario.DefaultBriefOutage)
 		cuts := slices.ContainsFunc(sc.Timeline, func(s scenario.Step) bool {
-			return cutsLinks(&s) && (s.For <= brief || s.Flap != nil && s.Flap.Down <= brief)
+			return cutsLinks(&s) && (s.For.Min <= brief || s.Flap != nil && s.Flap.Down <= brief)
 		})
 		tested := anyRun(func(r oracle.RunResult) bool { return r.Verdicts.Brief > 0 || cuts && len(r.Partitions) > 0 })
 		if !tested {

@@ -29,7 +29,7 @@ func powerOff(at int, nodes string) string {
 }
 
 const (
-	starved  = "cpu: 0.45%, encryption: true"
+	starved  = "cpu: 0.45%"
 	halfSlow = "at: 0s, for: 70s, stall: {nodes: n5..n16, late: 500ms..1500ms}"
 	lossless = "latency: 2ms, jitter: 1ms"
 )
@@ -100,7 +100,8 @@ func trialsNamed(name *regexp.Regexp) []trial {
 
 // scenario returns the file. The warm-up lets all members enter the last stable view.
 func (t trial) scenario() string {
-	cluster := fmt.Sprintf("nodes: %d, warmup: 35s, join: {converged: true}", t.nodes)
+	// The builds may differ in their default for encryption.
+	cluster := fmt.Sprintf("nodes: %d, encryption: true, warmup: 35s, join: {converged: true}", t.nodes)
 	if t.cluster != "" {
 		cluster += ", " + t.cluster
 	}

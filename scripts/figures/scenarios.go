@@ -14,11 +14,11 @@ import (
 )
 
 func idleLoad(p programs) ([]figure, error) {
-	plain, err := p.loadCurve("load")
+	plain, err := p.loadCurve("load", "--set", "encryption=false")
 	if err != nil {
 		return nil, err
 	}
-	encrypted, err := p.loadCurve("load-encrypted", "--set", "encryption=true")
+	encrypted, err := p.loadCurve("load-encrypted")
 	if err != nil {
 		return nil, err
 	}

@@ -102,7 +102,7 @@ func (s *Scenario) baseWords() string {
 		}
 		parts[0] += " each way"
 	}
-	parts = append(parts, harm(n.Loss, n.Duplicate, n.Reorder, n.Rate)...)
+	parts = append(parts, harm(n.Loss, n.Burst, n.Duplicate, n.Reorder, n.Rate)...)
 	if n.Loss == 0 {
 		parts = slices.Insert(parts, 1, "lossless")
 	}
@@ -113,10 +113,13 @@ func (s *Scenario) baseWords() string {
 }
 
 // harm says what is done to packets apart from delay.
-func harm(loss, duplicate, reorder Fraction, rate Rate) []string {
+func harm(loss Fraction, burst time.Duration, duplicate, reorder Fraction, rate Rate) []string {
 	var parts []string
 	if loss > 0 {
 		parts = append(parts, fmt.Sprintf("%s of packets lost", loss))
+		if burst > 0 {
+			parts[0] += " in bursts of " + words.Duration(burst) + " on average"
+		}
 	}
 	if duplicate > 0 {
 		parts = append(parts, fmt.Sprintf("%s of UDP packets duplicated", duplicate))
@@ -138,11 +141,11 @@ func (s *Scenario) DescribeStep(step int) string {
 		last := st.At + time.Duration(st.Times-1)*st.Every
 		when += fmt.Sprintf(" and then every %s, %d times in total, the last at %s", words.Duration(st.Every), st.Times, words.Duration(last))
 	}
-	if st.For > 0 {
+	if st.For.Max > 0 {
 		if st.Times > 1 {
 			when += ", each time"
 		}
-		when += " for " + words.Duration(st.For)
+		when += " for " + strings.Replace(st.For.String(), "..", " to ", 1)
 	}
 	if st.Flap != nil {
 		when += fmt.Sprintf(", alternating %s on and %s off", words.Duration(st.Flap.Down), words.Duration(st.Flap.Up))
@@ -318,7 +321,7 @@ func describeLink(l *LinkFault, n int) string {
 	from := strings.TrimSuffix(people(l.From, n), ",")
 	effect, cut := "all packets are "+blockWords(l.Reject, l.Reset), l.blocks() || l.Loss == 1
 	if !cut {
-		parts := harm(l.Loss, l.Duplicate, l.Reorder, l.Rate)
+		parts := harm(l.Loss, l.Burst, l.Duplicate, l.Reorder, l.Rate)
 		if l.Delay > 0 || l.Jitter > 0 {
 			delay := words.Duration(l.Delay) + " extra delay"
 			if l.Jitter > 0 {

@@ -18,7 +18,7 @@ func (s *Scenario) FaultName(step int) string {
 	st := &s.Timeline[step]
 	name := s.faultName(st)
 	if st.lasting() {
-		name += " for " + words.Duration(st.For)
+		name += " for " + st.For.String()
 	}
 	if f := st.Flap; f != nil {
 		name += fmt.Sprintf(" (%s on, %s off)", words.Duration(f.Down), words.Duration(f.Up))
@@ -105,8 +105,8 @@ func (s *Scenario) partitionName(p *Partition) string {
 
 func (s *Scenario) linkName(l *LinkFault) string {
 	effect := Link{
-		Cut: l.Cut, Reject: l.Reject, Reset: l.Reset, Loss: float64(l.Loss), Delay: l.Delay, Jitter: l.Jitter,
-		Duplicate: float64(l.Duplicate), Reorder: float64(l.Reorder), Rate: l.Rate,
+		Cut: l.Cut, Reject: l.Reject, Reset: l.Reset, Loss: float64(l.Loss), Burst: l.Burst,
+		Delay: l.Delay, Jitter: l.Jitter, Duplicate: float64(l.Duplicate), Reorder: float64(l.Reorder), Rate: l.Rate,
 	}.String()
 	where := fmt.Sprintf(" from %s to %s", s.briefly(l.From), s.briefly(l.To))
 	switch {

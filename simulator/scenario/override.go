@@ -78,7 +78,7 @@ func (s *Scenario) set(key, value string) error {
 		}
 		target, ok = lookup(reflect.ValueOf(&zone).Elem(), zoneKey)
 		if !ok || strings.HasPrefix(zoneKey, "nodes") {
-			return fmt.Errorf("%s: only a zone's latency, jitter, loss and uplink can be changed", origin)
+			return fmt.Errorf("%s: only a zone's latency, jitter, loss, burst and uplink can be changed", origin)
 		}
 	}
 	if !ok {
@@ -141,7 +141,7 @@ func (s *Scenario) stepOf(key string) (step int, within string, err error) {
 // makeRoom lets a longer step fit where the same edit in the file would be refused. It extends the run, and if that is
 // not enough, delays the later steps.
 func (s *Scenario) makeRoom(step int, old *Step) {
-	longer := s.Timeline[step].For - old.For
+	longer := s.Timeline[step].For.Max - old.For.Max
 	if longer <= 0 || s.Validate() == nil {
 		return
 	}

@@ -25,7 +25,7 @@ timeline:
 	if err := s.Set("timeline[0].for", "43s"); err != nil {
 		t.Fatal(err)
 	}
-	got := [...]time.Duration{s.Timeline[0].For, s.Timeline[1].At, s.Duration, s.BriefOutage}
+	got := [...]time.Duration{s.Timeline[0].For.Max, s.Timeline[1].At, s.Duration, s.BriefOutage}
 	if want := [...]time.Duration{43 * time.Second, 10 * time.Second, 70 * time.Second, 0}; got != want {
 		t.Errorf("duration, next step, end and brief outage are %v, want %v", got, want)
 	}

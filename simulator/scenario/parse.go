@@ -17,6 +17,8 @@ type Options struct {
 	CheckSetting func(key, value string) error
 	// Detectors are the names allowed for cluster.detector. Empty means verdicts alone.
 	Detectors []string
+	// Encryption is the value of cluster.encryption in a file without that key.
+	Encryption bool
 }
 
 // checks are the options as a scenario keeps them.
@@ -29,6 +31,7 @@ type checks struct {
 // about the file at once, each with its line.
 func Parse(name string, data []byte, opts Options) (*Scenario, error) {
 	s := defaults()
+	s.Cluster.Encryption = opts.Encryption
 	s.pos = positions{}
 	s.check = checks{setting: opts.CheckSetting, detectors: opts.Detectors}
 	if len(s.check.detectors) == 0 {
@@ -48,6 +51,12 @@ func Parse(name string, data []byte, opts Options) (*Scenario, error) {
 		return nil, err
 	}
 	return &s, nil
+}
+
+// SetsEncryption reports whether the file or an override gives cluster.encryption.
+func (s *Scenario) SetsEncryption() bool {
+	_, given := s.pos["cluster.encryption"]
+	return given
 }
 
 // Read returns the text of the built-in scenario of that name, or else of the file at that path, and the name for it in

@@ -98,18 +98,18 @@ func TestParseReadsEverything(t *testing.T) {
 		Seeds:    Seeds{{1, 50}, {99, 99}},
 		Duration: 20 * time.Minute,
 		Timeline: []Step{
-			{At: 30 * time.Second, For: time.Minute, Partition: &Partition{
+			{At: 30 * time.Second, For: DurationRange{time.Minute, time.Minute}, Partition: &Partition{
 				Shape: Bridge, Only: UDP, Groups: []Targets{named(Span{1, 1}, Span{2, 2}), named(Span{4, 12})}, Via: named(Span{3, 3}),
 			}},
-			{At: 2 * time.Minute, For: 10 * time.Second, Every: 20 * time.Second, Times: 3, Flap: &Flap{Down: time.Second, Up: 500 * time.Millisecond},
+			{At: 2 * time.Minute, For: DurationRange{10 * time.Second, 10 * time.Second}, Every: 20 * time.Second, Times: 3, Flap: &Flap{Down: time.Second, Up: 500 * time.Millisecond},
 				Partition: &Partition{Shape: Isolate, Nodes: Targets{Pick: PickCount, Count: 2}}},
-			{At: 4 * time.Minute, For: time.Minute, Link: &LinkFault{
+			{At: 4 * time.Minute, For: DurationRange{time.Minute, time.Minute}, Link: &LinkFault{
 				From: named(Span{1, 1}), To: Targets{Pick: PickAll}, Both: true, Only: UDP, Loss: 0.3, Delay: 40 * time.Millisecond,
 				Jitter: 5 * time.Millisecond, Duplicate: 0.02, Reorder: 0.03, Rate: 64e3,
 			}},
-			{At: 5 * time.Minute, For: time.Minute, Link: &LinkFault{From: Targets{Pick: PickOne}, To: Targets{Pick: PickMinority}, Cut: true}},
-			{At: 6 * time.Minute, For: time.Minute, Pause: &Pause{Nodes: Targets{Pick: PickMinorityThird}}},
-			{At: 7 * time.Minute, For: time.Minute, Stall: &Stall{Nodes: Targets{Pick: PickShare, Share: 0.1},
+			{At: 5 * time.Minute, For: DurationRange{time.Minute, time.Minute}, Link: &LinkFault{From: Targets{Pick: PickOne}, To: Targets{Pick: PickMinority}, Cut: true}},
+			{At: 6 * time.Minute, For: DurationRange{time.Minute, time.Minute}, Pause: &Pause{Nodes: Targets{Pick: PickMinorityThird}}},
+			{At: 7 * time.Minute, For: DurationRange{time.Minute, time.Minute}, Stall: &Stall{Nodes: Targets{Pick: PickShare, Share: 0.1},
 				Late: DurationRange{500 * time.Millisecond, 2500 * time.Millisecond}}},
 			{At: 8 * time.Minute, Kill: &Crash{Nodes: named(Span{2, 2}, Span{5, 7}), Stagger: time.Second, Machine: true}},
 			{At: 9 * time.Minute, Start: &NodeChange{Nodes: named(Span{2, 2})}},

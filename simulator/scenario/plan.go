@@ -133,6 +133,17 @@ func (f *Fault) Between(a, b int) bool {
 	return f.strikes != nil && (f.strikes(a, b) || f.strikes(b, a))
 }
 
+// origin returns the end of a link that is in From, whose bursts the link has. If both are, it is the sender.
+func (f *Fault) origin(from, to int) int {
+	if f.Link.Burst == 0 {
+		return from // it does not matter, and every packet asks
+	}
+	if slices.Contains(f.From, from) && slices.Contains(f.To, to) {
+		return from
+	}
+	return to
+}
+
 // Victims returns the nodes that the fault hits, sorted: all parts of a partition but the largest, or the smaller end
 // of a link fault.
 func (f *Fault) Victims() []int {

@@ -52,7 +52,7 @@ func newResolver(s *Scenario, seed uint64) *resolver {
 		Starts:    make([]time.Duration, n),
 		SeedNodes: s.Cluster.Join.Seeds,
 		Base: Link{
-			Loss: float64(s.Network.Loss), Delay: s.Network.Latency, Jitter: s.Network.Jitter,
+			Loss: float64(s.Network.Loss), Burst: s.Network.Burst, Delay: s.Network.Latency, Jitter: s.Network.Jitter,
 			Duplicate: float64(s.Network.Duplicate), Reorder: float64(s.Network.Reorder), Rate: s.Network.Rate,
 		},
 		Sessions:    s.Cluster.Sessions.resolved(),
@@ -142,11 +142,12 @@ func (r *resolver) occur(step, occurrence int, at time.Duration) {
 		return
 	}
 	r.plan.Faults = append(r.plan.Faults, f)
-	flap := Flap{Down: st.For}
+	length := st.For.draw(drawFor(2)) // 0 and 1 pick the nodes
+	flap := Flap{Down: length}
 	if st.Flap != nil {
 		flap = *st.Flap
 	}
-	r.flap(f, at, at+st.For, flap)
+	r.flap(f, at, at+length, flap)
 }
 
 // flap lets a fault come now, and come and go until the end.

@@ -73,7 +73,7 @@ type Cluster struct {
 	// Upstream names the nodes that run memberlist alone whatever the detector, as during a migration. Such a cluster
 	// has no services, leads or sessions. Only the virtual engine has it. Default: none.
 	Upstream Targets `yaml:"upstream"`
-	// Encryption encrypts gossip with a key that all nodes share.
+	// Encryption encrypts gossip with a key that all nodes share. Default: true, except on the compose engine.
 	Encryption bool `yaml:"encryption"`
 	// CPU is the share of one core that each node has for its traffic, such as 1%. Every packet, byte and connection
 	// then takes time, and full queues drop packets. Only the virtual engine has it. Default: no limit.
@@ -114,8 +114,11 @@ type Network struct {
 	Latency time.Duration `yaml:"latency"`
 	// Jitter varies the latency uniformly by up to this much in either direction. It must not exceed the latency.
 	Jitter time.Duration `yaml:"jitter"`
-	// Loss is the share of packets lost, each way, independently.
+	// Loss is the share of packets lost, each way: independently, unless burst is set.
 	Loss Fraction `yaml:"loss"`
+	// Burst makes the loss come in bursts of this mean length. Each node has its own bursts, which drop all packets that
+	// it sends. Only the virtual engine has it.
+	Burst time.Duration `yaml:"burst"`
 	// Duplicate is the share of UDP packets that arrive twice.
 	Duplicate Fraction `yaml:"duplicate"`
 	// Reorder is the share of UDP packets that skip the latency and so overtake others.

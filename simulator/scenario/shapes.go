@@ -114,7 +114,7 @@ func (r *resolver) link(f *Fault, l *LinkFault, drawFor func(int) *rand.Rand) {
 	f.Kind, f.Only, f.Both = LinkWorse, l.Only, l.Both
 	f.Link = Link{
 		Cut: l.blocks() || l.Loss == 1, Reject: l.Reject || l.Reset, Reset: l.Reset,
-		Loss: float64(l.Loss), Delay: l.Delay, Jitter: l.Jitter,
+		Loss: float64(l.Loss), Burst: l.Burst, Delay: l.Delay, Jitter: l.Jitter,
 		Duplicate: float64(l.Duplicate), Reorder: float64(l.Reorder), Rate: l.Rate,
 	}
 	f.From = r.pick(l.From, drawFor(0), everyone)

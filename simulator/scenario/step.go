@@ -9,8 +9,9 @@ import "time"
 type Step struct {
 	// At is when the fault starts, counted from time 0.
 	At time.Duration `yaml:"at,required"`
-	// For is how long the fault lasts before it is removed.
-	For time.Duration `yaml:"for"`
+	// For is how long the fault lasts before it is removed. With a range such as 500ms..3s, each occurrence draws its
+	// duration uniformly.
+	For DurationRange `yaml:"for"`
 	// Flap turns a lasting fault on and off for the duration of the step.
 	Flap *Flap `yaml:"flap"`
 	// Every repeats the step at this interval. Randomly chosen nodes are chosen again each time.
@@ -132,8 +133,11 @@ type LinkFault struct {
 	Reject bool `yaml:"reject"`
 	// Reset is like reject, but answers TCP with resets, which have no rate limit and also end open connections.
 	Reset bool `yaml:"reset"`
-	// Loss is the share of packets lost, independently.
+	// Loss is the share of packets lost: independently, unless burst is set.
 	Loss Fraction `yaml:"loss"`
+	// Burst makes the loss come in bursts of this mean length. Each node in From has its own bursts, which drop all
+	// packets on its links of this fault. Only the virtual engine has it.
+	Burst time.Duration `yaml:"burst"`
 	// Delay is added to the latency.
 	Delay time.Duration `yaml:"delay"`
 	// Jitter is added to the network's jitter. The sum must not exceed latency plus delay.
@@ -232,11 +236,11 @@ func (st *Step) change() (nodes Targets, stagger, down time.Duration, ok bool) {
 // times returns how often the step happens.
 func (st *Step) times() int { return max(1, st.Times) }
 
-// length returns how long one occurrence of the step takes in a cluster of n nodes.
+// length returns how long one occurrence of the step takes at most in a cluster of n nodes.
 func (st *Step) length(n int) time.Duration {
 	nodes, stagger, down, ok := st.change()
 	if !ok {
-		return st.For
+		return st.For.Max
 	}
 	return time.Duration(max(0, nodes.Size(n)-1))*stagger + down
 }
@@ -255,7 +259,7 @@ func (st *Step) actions(n int) int {
 			each *= 2
 		}
 	} else if f := st.Flap; f != nil && f.Up+f.Down > 0 {
-		each = 2 * int(st.For/(f.Up+f.Down)+1)
+		each = 2 * int(st.For.Max/(f.Up+f.Down)+1)
 	}
 	return st.times() * each
 }

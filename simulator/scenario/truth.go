@@ -16,8 +16,10 @@ type Link struct {
 	Cut bool
 	// Reject, with Cut, answers with ICMP errors. Reset, with Reject, answers TCP with resets instead.
 	Reject, Reset bool
-	// Loss is the share of packets lost, independently.
+	// Loss is the share of packets lost.
 	Loss float64
+	// Burst is the mean length of the bursts in which they are lost, or 0 for independent loss. See [Truth.LinkAt].
+	Burst time.Duration
 	// Delay is how long a packet takes; Jitter varies it evenly by up to this much in either direction.
 	Delay, Jitter time.Duration
 	// Duplicate is the share of UDP packets that arrive twice.
@@ -64,6 +66,7 @@ func (l Link) String() string {
 		parts = append(parts, "cut")
 	}
 	add(l.Loss > 0, "loss", Fraction(l.Loss))
+	add(l.Burst > 0, "in bursts of", words.Duration(l.Burst))
 	add(l.Delay > 0, "delay", words.Duration(l.Delay))
 	add(l.Jitter > 0, "jitter", words.Duration(l.Jitter))
 	add(l.Duplicate > 0, "duplicate", Fraction(l.Duplicate))
@@ -152,14 +155,16 @@ func toggle(list []*Fault, f *Fault, on bool) []*Fault {
 
 // Link returns what happens to packets of a protocol on the way from one node to another. It says nothing
 // about whether the two run. A node's way to itself is perfect.
-func (t *Truth) Link(from, to int, p Protocol) Link {
+func (t *Truth) Link(from, to int, p Protocol) Link { return t.link(from, to, p, meanEffect) }
+
+func (t *Truth) link(from, to int, p Protocol, effect linkEffect) Link {
 	if from == to {
 		return Link{}
 	}
-	l := t.plan.BaseLink(from, to)
+	l := t.plan.baseLink(from, to, effect)
 	for _, f := range t.active {
 		if f.Only.covers(p) && f.strikes(from, to) {
-			l.add(f.Link)
+			l.add(effect(f.Link, burstSource{f.ID, f.origin(from, to)}))
 		}
 	}
 	return l

@@ -101,6 +101,7 @@ func (v *validator) network() {
 	if n.Reorder > 0 && n.Latency == 0 {
 		v.report("network.reorder", "has no effect without a latency: packets are reordered by skipping it")
 	}
+	v.burst("network", n.Burst, n.Loss)
 	if n.Loss == 1 {
 		v.report("network.loss", "is 100%%: no node would ever see another")
 	}

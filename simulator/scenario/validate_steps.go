@@ -57,9 +57,11 @@ func (st *Step) faults() int {
 // when checks the times of one step.
 func (v *validator) when(path string, st *Step) {
 	switch {
-	case st.lasting() && st.For == 0:
+	case st.lasting() && st.For.Max == 0:
 		v.report(path, "requires the key for, the duration of the fault")
-	case !st.lasting() && st.For != 0:
+	case st.lasting() && st.For.Min == 0:
+		v.report(join(path, "for"), "starts at 0: give the shortest duration, such as 100ms..%s", words.Duration(st.For.Max))
+	case !st.lasting() && st.For.Max != 0:
 		v.report(join(path, "for"), "is not allowed here: kill, start, leave and restart have no duration")
 	}
 	if f := st.Flap; f != nil {
@@ -197,7 +199,7 @@ func (v *validator) link(path string, l *LinkFault) {
 	if l.From.Pick == "" && slices.Equal(l.From.Spans, l.To.Spans) && l.From.Size(v.n) == 1 {
 		v.report(join(path, "to"), "is the same node as from: a node has no link to itself")
 	}
-	worse := l.Loss > 0 || l.Delay > 0 || l.Jitter > 0 || l.Duplicate > 0 || l.Reorder > 0 || l.Rate > 0
+	worse := l.Loss > 0 || l.Burst > 0 || l.Delay > 0 || l.Jitter > 0 || l.Duplicate > 0 || l.Reorder > 0 || l.Rate > 0
 	_, hasLoss := v.pos[join(path, "loss")] // a sweep of it may start at 0
 	switch {
 	case l.Cut && worse:
@@ -209,6 +211,7 @@ func (v *validator) link(path string, l *LinkFault) {
 	case !l.blocks() && !worse && !hasLoss:
 		v.report(path, "has no effect: specify cut, reject, reset, loss, delay, jitter, duplicate, reorder or rate")
 	}
+	v.burst(path, l.Burst, l.Loss)
 	v.delay(join(path, "delay"), l.Delay)
 	way := v.s.Network.Latency + l.Delay
 	if jitter := v.s.Network.Jitter + l.Jitter; l.Jitter > 0 && jitter > way {
@@ -257,7 +260,7 @@ func (v *validator) partitionsApart() {
 			}
 			for k := range st.times() {
 				from := st.At + time.Duration(k)*st.Every
-				windows = append(windows, window{step: i, from: from, to: from + st.For})
+				windows = append(windows, window{step: i, from: from, to: from + st.For.Max})
 			}
 		}
 		slices.SortFunc(windows, func(a, b window) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.step, b.step)) })

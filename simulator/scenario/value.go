@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"time"
@@ -118,6 +119,11 @@ func (r *DurationRange) parseText(text string) error {
 	}
 	*r = DurationRange{Min: first, Max: last}
 	return nil
+}
+
+// draw picks a duration uniformly, in whole milliseconds above the shortest.
+func (r DurationRange) draw(random *rand.Rand) time.Duration {
+	return r.Min + time.Duration(random.Float64()*float64(r.Max-r.Min)).Truncate(time.Millisecond)
 }
 
 // String writes the range as in a file.

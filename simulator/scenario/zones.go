@@ -23,6 +23,9 @@ type Zone struct {
 	Jitter time.Duration `yaml:"jitter"`
 	// Loss is the share of packets lost that enter or leave the zone. It must be below 50%.
 	Loss Fraction `yaml:"loss"`
+	// Burst makes the loss come in bursts of this mean length, which drop all packets that enter or leave the zone. Only
+	// the virtual engine has it.
+	Burst time.Duration `yaml:"burst"`
 	// Uplink is the bandwidth, each way and including headers, that the zone's nodes share for traffic to and from other
 	// nodes. Only the virtual engine has it. Default: network.uplink.
 	Uplink Rate `yaml:"uplink"`
@@ -88,6 +91,7 @@ func (v *validator) zones() {
 		if zone.Jitter > zone.Latency {
 			v.report(join(path, "jitter"), "is %s: must not exceed the zone's latency of %s", words.Duration(zone.Jitter), words.Duration(zone.Latency))
 		}
+		v.burst(path, zone.Burst, zone.Loss)
 		if zone.Loss >= 0.5 {
 			v.report(join(path, "loss"), "is %s: must be below 50%%; use a link fault for more", zone.Loss)
 		}
@@ -109,18 +113,26 @@ func (s *Scenario) zonesByNode() []*Zone {
 }
 
 // BaseLink returns the link between two nodes while no fault strikes it.
-func (p *Plan) BaseLink(from, to int) Link {
-	link := p.Base
+func (p *Plan) BaseLink(from, to int) Link { return p.baseLink(from, to, meanEffect) }
+
+func (p *Plan) baseLink(from, to int, effect linkEffect) Link {
+	link := effect(p.Base, burstSource{networkBursts, from})
 	if p.Zones == nil || p.Zones[from] == p.Zones[to] {
 		return link
 	}
 	var more Link
+	source := burstSource{fault: zoneBursts}
 	for _, z := range [...]*Zone{p.Zones[from], p.Zones[to]} {
-		if z != nil {
-			more = Link{Delay: max(more.Delay, z.Latency), Jitter: max(more.Jitter, z.Jitter), Loss: max(more.Loss, float64(z.Loss))}
+		if z == nil {
+			continue
+		}
+		more.Delay, more.Jitter = max(more.Delay, z.Latency), max(more.Jitter, z.Jitter)
+		if float64(z.Loss) > more.Loss {
+			more.Loss, more.Burst = float64(z.Loss), z.Burst
+			source.node = z.Nodes.Spans[0].First
 		}
 	}
-	link.add(more)
+	link.add(effect(more, source))
 	return link
 }
 
@@ -128,7 +140,7 @@ func (s *Scenario) explainZones(b *strings.Builder) {
 	for _, name := range slices.Sorted(maps.Keys(s.Zones)) {
 		z := s.Zones[name]
 		fmt.Fprintf(b, "Zone %s: %s", name, z.Nodes)
-		if more := (Link{Delay: z.Latency, Jitter: z.Jitter, Loss: float64(z.Loss)}); more != (Link{}) {
+		if more := (Link{Delay: z.Latency, Jitter: z.Jitter, Loss: float64(z.Loss), Burst: z.Burst}); more != (Link{}) {
 			fmt.Fprintf(b, "; links to other nodes add %s", more)
 		}
 		b.WriteString(".\n")

@@ -26,6 +26,9 @@ func Check(sc *scenario.Scenario) error {
 	if sc.Network.Proxy > 0 {
 		return fmt.Errorf("the scenario %s has a proxy, which only the virtual engine supports: run it without --engine", sc.Name)
 	}
+	if sc.HasBursts() {
+		return fmt.Errorf("the scenario %s has loss in bursts, which only the virtual engine supports: run it without --engine", sc.Name)
+	}
 	limited := sc.Cluster.CPU > 0
 	for _, zone := range sc.Zones {
 		limited = limited || sc.UplinkOf(zone) > 0

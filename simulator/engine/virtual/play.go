@@ -60,7 +60,7 @@ func (s *setup) play(ctx context.Context, rec engine.Recorder, window *Window) e
 func (s *setup) newPlay(rec engine.Recorder, window *Window) *play {
 	sc, plan := s.scenario, s.plan
 	p := &play{window: window, plan: plan, template: s.template, upstream: s.upstream, truth: scenario.NewTruth(plan), rec: rec, notes: rec.Notes()}
-	p.formation = s.formation
+	p.formation, p.burstsFrom = s.formation, time.Now()
 	var keys func() [][]byte
 	if key := keyOf(sc); key != nil {
 		keys = func() [][]byte { return [][]byte{key} }
@@ -165,6 +165,9 @@ type play struct {
 
 	truthMu sync.RWMutex
 	truth   *scenario.Truth // guarded by truthMu; changed by the timeline only
+	// burstsFrom is the origin of the times of loss bursts: the start, and from time 0 on that. So a seed has the same
+	// bursts however long its cluster took to form. Guarded by truthMu.
+	burstsFrom time.Time
 	// happenings are for the window; guarded by truthMu.
 	happenings []happening
 
@@ -195,7 +198,7 @@ func (p *play) link(from, to int, proto fabric.Proto) fabric.Link {
 		protocol = scenario.TCP
 	}
 	p.truthMu.RLock()
-	l := p.truth.Link(from, to, protocol)
+	l := p.truth.LinkAt(from, to, protocol, time.Since(p.burstsFrom))
 	if p.truth.MachineFrozen(from) || p.truth.MachineFrozen(to) {
 		l.Cut, l.Reject = true, false
 	}
@@ -301,6 +304,9 @@ func (p *play) timeline(ctx context.Context) error {
 		n.watch(0)
 	}
 	sentBefore := p.sentByType()
+	p.truthMu.Lock()
+	p.burstsFrom = time.Now()
+	p.truthMu.Unlock()
 	p.recMu.Lock()
 	p.zero = time.Now()
 	zero := p.zero

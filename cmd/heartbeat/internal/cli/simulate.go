@@ -108,7 +108,7 @@ func overrides(c *cli.Command) ([]string, error) {
 }
 
 // loadExperiment reads the scenario that is the first argument, with the overrides of the command line. The note says
-// which of them come from --config.
+// which of them come from --config or from the engine.
 func (a *app) loadExperiment(c *cli.Command) (e *simulator.Experiment, note string, err error) {
 	set, err := overrides(c)
 	if err != nil {
@@ -122,10 +122,21 @@ func (a *app) loadExperiment(c *cli.Command) (e *simulator.Experiment, note stri
 	if err != nil {
 		return nil, "", badScenario(err)
 	}
+	if usesCompose(c) && !e.Scenario.SetsEncryption() {
+		if e, err = e.With("encryption=false"); err != nil {
+			return nil, "", badScenario(err)
+		}
+		note = strings.TrimSpace(note + "\ngossip is not encrypted, because the compose engine's agents have no key")
+	}
 	for _, key := range slices.Sorted(maps.Keys(e.Scenario.RemovedSettings())) {
 		a.note("%s: %v", c.Args().First(), setting.Removed(key))
 	}
 	return e, note, nil
+}
+
+// usesCompose reports whether any of the command's runs are on the compose engine.
+func usesCompose(c *cli.Command) bool {
+	return strings.Contains(c.String("engine")+","+c.String("engines"), composeName)
 }
 
 // badScenario is the failure for a scenario that cannot be used.
