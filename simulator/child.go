@@ -27,6 +27,9 @@ type job struct {
 	Seed   uint64   `json:"seed"`
 	Extra  extra    `json:"extra,omitzero"`
 	Trace  string   `json:"trace,omitempty"` // file to write the trace to
+
+	Stretched   bool `json:"stretched,omitempty"`
+	StopAtWrong bool `json:"stop_at_wrong,omitempty"`
 }
 
 // news is a line that a child writes: how far it is, or its end.
@@ -70,7 +73,7 @@ func playJob(ctx context.Context, j job, formation engine.FormationObserver, pas
 	if err != nil {
 		return oracle.RunResult{}, err
 	}
-	return playSeed(ctx, &virtual.Engine{Formation: formation}, e.withExtra(j.Extra), j, passed)
+	return playSeed(ctx, &virtual.Engine{Formation: formation}, e.withExtra(j.Extra).asTrial(j.Stretched, j.StopAtWrong), j, passed)
 }
 
 // hugeCluster is the size from which one run needs most of a machine's memory. Seeds then take turns.

@@ -19,6 +19,8 @@ type Experiment struct {
 	source string
 	set    []string
 	extra  extra
+	// stretched and stopAtWrong are set by asTrial.
+	stretched, stopAtWrong bool
 	// timing is derived here, because reading the settings during a run would draw from its seed.
 	timing oracle.Timing
 }

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,8 +20,11 @@ type extra struct {
 	Freezes  bool `json:"freezes,omitempty"`
 	Killed   bool `json:"killed,omitempty"`
 	DeadHost bool `json:"dead_host,omitempty"`
-	// Slow gives detectors with long probe intervals more time.
-	Slow bool `json:"slow,omitempty"`
+	Hung     bool `json:"hung,omitempty"`
+	// Wait is the time for the verdict on each of the last three. 0 means a minute.
+	Wait time.Duration `json:"wait,omitempty"`
+	// Settled lets the gossip about joins end before time 0, so that the first seconds show the idle traffic.
+	Settled bool `json:"settled,omitempty"`
 }
 
 // String names the faults.
@@ -81,7 +85,9 @@ func extraFor(exps []*Experiment, arms []result.Arm) (x extra) {
 		interval, _ := time.ParseDuration(arms[i].Result.Settings["probe.interval"]) // the node has accepted it
 		slow = slow || interval > 2*time.Second
 	}
-	x.Slow = slow && (x.Killed || x.DeadHost)
+	if slow && (x.Killed || x.DeadHost) {
+		x.Wait = 3 * time.Minute
+	}
 	return x
 }
 
@@ -134,12 +140,16 @@ func (e *Experiment) withExtra(x extra) *Experiment {
 			sc.Duration += length + 16*time.Second
 		}
 	}
-	wait := time.Minute
-	if x.Slow {
-		wait *= 3
+	if x.Settled && (!sc.Cluster.Join.Converged || sc.Cluster.HasLibrary()) {
+		sc.Cluster.Warmup = max(sc.Cluster.Warmup, 35*time.Second)
 	}
+	wait := cmp.Or(x.Wait, time.Minute)
 	if x.Killed { // it returns, so that a small cluster keeps its majority
 		sc.Timeline = append(sc.Timeline, scenario.Step{At: sc.Duration, Restart: &scenario.Restart{Nodes: next(), Down: wait}})
+		sc.Duration += wait + 16*time.Second
+	}
+	if x.Hung {
+		sc.Timeline = append(sc.Timeline, scenario.Step{At: sc.Duration, For: exactly(wait), Pause: &scenario.Pause{Nodes: next()}})
 		sc.Duration += wait + 16*time.Second
 	}
 	if x.DeadHost {

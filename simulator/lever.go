@@ -2,7 +2,6 @@ package simulator
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,52 +13,27 @@ import (
 	"heartbeat/simulator/scenario"
 )
 
-// candidates returns the overrides that may repair a failed expectation. Those that undo the scenario's own changes
-// come first, and then other values of the setting that the verdicts point to.
-func (e *Experiment) candidates(check *oracle.Outcome, settings map[string]string) []string {
-	key, values, found := strings.Cut(check.Vary, "=")
-	if !found {
-		return nil
-	}
-	all := e.defaults(settings)
-	for value := range strings.SplitSeq(values, ",") {
-		if set := key + "=" + value; value != e.current(key, settings) && !slices.Contains(all, set) {
-			all = append(all, set)
-		}
-	}
-	return slices.DeleteFunc(all, func(set string) bool {
-		_, err := e.With(set) // it may contradict another setting
-		return err != nil
-	})
-}
-
-// defaults returns an override for each setting that differs from the profile, which restores it.
-func (e *Experiment) defaults(settings map[string]string) (set []string) {
-	profile, err := gossip.Profile(string(e.Scenario.Cluster.Profile))
-	if err != nil {
-		return nil
-	}
-	for _, key := range slices.Sorted(maps.Keys(e.Scenario.Cluster.Settings)) {
-		if value, err := profile.Get(key); err == nil && value != settings[key] {
-			set = append(set, key+"="+value)
-		}
-	}
-	return set
-}
-
-// timeoutOf returns the setting that would have delayed a false positive, by its recorded cause and evidence.
-func timeoutOf(e oracle.Example) string {
+// timeoutOf returns the setting that would have delayed a verdict, by its recorded cause and evidence.
+func timeoutOf(cause, evidence string) string {
 	switch {
-	case e.Cause == "unreliable":
+	case cause == "unreliable":
 		return "probe.timeout"
-	case e.Evidence == "stalled":
-		return "verdict.stall"
-	case e.Evidence == "refused":
-		return "verdict.restart"
-	case e.Cause == "suspicion_timeout":
-		return "suspicion.mult"
+	case evidence == "stalled":
+		return stallKey
+	case evidence == "refused":
+		return restartKey
+	case cause == "suspicion_timeout", cause == "cut_off":
+		return multKey
 	}
-	return "verdict.silence"
+	return silenceKey
+}
+
+// limitsVerdicts reports whether an expectation only bounds the verdicts on running nodes from above.
+func limitsVerdicts(e *scenario.Expectation) bool {
+	if e.Justified != nil {
+		return e.Justified.Min == 0
+	}
+	return e.FalseAlarms != nil || e.NoVerdicts || e.BriefOutages != nil
 }
 
 // commonTimeout returns the timeout behind most false positives, or "". Adopted verdicts do not count.
@@ -67,7 +41,7 @@ func commonTimeout(runs []oracle.RunResult) string {
 	counts, most := map[string]int{}, ""
 	for i := range runs {
 		for _, example := range runs[i].Examples {
-			if key := timeoutOf(example); example.Cause != "record" {
+			if key := timeoutOf(example.Cause, example.Evidence); example.Cause != "record" {
 				if counts[key]++; counts[key] > counts[most] {
 					most = key
 				}

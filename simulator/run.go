@@ -193,26 +193,30 @@ func lossy(sc *scenario.Scenario) bool {
 	return sc.Network.Loss > 0 || slices.ContainsFunc(sc.Timeline, loses)
 }
 
+// jobsFor returns how many seeds run at a time.
+func (o Options) jobsFor(e *Experiment) int {
+	inProcess := len(o.Child) == 0 && !o.replays()
+	switch {
+	case inProcess || o.Engine.RealTime(): // runs in one process, or on one machine's real clock, take turns
+		return 1
+	case o.Jobs > 0:
+		return o.Jobs
+	case e.Scenario.Cluster.Nodes >= hugeCluster:
+		return 1
+	}
+	return runtime.NumCPU()
+}
+
 // runAll runs the seeds and returns what was finished, in the order of the
 // seeds.
 func runAll(ctx context.Context, e *Experiment, seeds []uint64, opts Options) ([]oracle.RunResult, error) {
-	jobs := opts.Jobs
-	if jobs <= 0 {
-		jobs = runtime.NumCPU()
-		if e.Scenario.Cluster.Nodes >= hugeCluster {
-			jobs = 1
-		}
-	}
-	if len(opts.Child) == 0 && !opts.replays() || opts.Engine.RealTime() {
-		jobs = 1 // runs in one process, or on one machine's real clock, take turns
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make([]*oracle.RunResult, len(seeds))
 	errs := make([]error, len(seeds))
 	next := make(chan int)
 	var wg sync.WaitGroup
-	for range min(jobs, len(seeds)) {
+	for range min(opts.jobsFor(e), len(seeds)) {
 		wg.Go(func() {
 			for i := range next {
 				run, err := runSeed(ctx, e, seeds[i], opts)
@@ -259,7 +263,7 @@ func runSeed(ctx context.Context, e *Experiment, seed uint64, opts Options) (ora
 	if ctx.Err() != nil {
 		return oracle.RunResult{}, context.Cause(ctx)
 	}
-	j := job{Name: e.name, Source: e.source, Set: e.set, Seed: seed, Extra: e.extra}
+	j := job{Name: e.name, Source: e.source, Set: e.set, Seed: seed, Extra: e.extra, Stretched: e.stretched, StopAtWrong: e.stopAtWrong}
 	if opts.TraceDir != "" {
 		j.Trace = filepath.Join(opts.TraceDir, TraceName(seed))
 	}

@@ -105,7 +105,7 @@ func (t *tracer) observed(at time.Duration, observer int, c membership.Change, f
 	l := trace.Line{Kind: c.Kind.String(), Observer: scenario.NodeName(observer), Subject: c.Member.Name, Incarnation: c.Member.Incarnation, By: c.By}
 	l.FalsePositive = falsePositive
 	if c.Cause == "quorum" || c.Cause == "mass_failure" {
-		l.Timeout = timeoutOf(oracle.Example{Evidence: c.CauseArgs["evidence"]})
+		l.Timeout = timeoutOf(c.Cause, c.CauseArgs["evidence"])
 	}
 	if c.Kind == membership.ChangeFailed {
 		l.Cause = c.Cause

@@ -34,7 +34,8 @@ type Outcome struct {
 	Seeds []uint64 `json:"seeds,omitempty"`
 	// Vary names a setting that may affect a failed expectation, with values to try, as the argument of sweep's --vary.
 	Vary string `json:"vary,omitempty"`
-	// Advice reports which other settings were tried after the expectation failed.
+	// Advice reports which other settings were tried after the expectation failed. Only results of 0.13.0 and
+	// earlier have it.
 	Advice *Advice `json:"advice,omitempty"`
 }
 

@@ -319,11 +319,15 @@ func (j *Judge) verdict(o Observation) {
 	j.withdraw(side, observer, subject)
 	j.noticed(observer, subject)
 	j.declared.mark(observer, subject, [...]byte{True: markTrue, Justified: markJustified, FalseFrozen: markFalse, FalseHealthy: markFalse}[f.class])
+	since := j.cause(suspected)
+	wrong := j.suspectVerdict(o, since)
 	if f.class == Justified {
-		j.justified(observer, subject, j.cause(suspected))
+		j.justified(pendingVerdict{observer: observer, subject: subject, wrong: wrong}, since)
 		if o.Evidence == "refused" {
 			j.result.Rejected++
 		}
+	} else if longest, _, _ := j.net.pathless(observer, subject, since, j.now); longest <= j.outages.brief {
+		j.countWrong(wrong)
 	}
 	if f.class < FalseFrozen {
 		return

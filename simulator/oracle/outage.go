@@ -40,27 +40,30 @@ type outages struct {
 type pendingVerdict struct {
 	observer, subject int
 	lost              time.Duration
+	wrong             *WrongVerdict // counts if the outage is brief; may be nil
 }
 
 // justified notes a justified verdict that rests on what happened since the given moment.
-func (j *Judge) justified(observer, subject int, since time.Duration) {
+func (j *Judge) justified(v pendingVerdict, since time.Duration) {
 	o := &j.outages
-	longest, lost, ongoing := j.net.pathless(observer, subject, since, j.now)
+	longest, lost, ongoing := j.net.pathless(v.observer, v.subject, since, j.now)
 	if ongoing {
 		o.times = append(o.times, (j.now - lost).Seconds())
 	}
 	switch {
 	case longest > o.brief:
 	case ongoing:
-		o.pending = append(o.pending, pendingVerdict{observer, subject, lost})
+		v.lost = lost
+		o.pending = append(o.pending, v)
 	default:
-		j.briefVerdict(observer, subject)
+		j.briefVerdict(v)
 	}
 }
 
-func (j *Judge) briefVerdict(observer, subject int) {
+func (j *Judge) briefVerdict(v pendingVerdict) {
 	j.result.Verdicts.Brief++
-	j.declared.mark(observer, subject, markBrief)
+	j.declared.mark(v.observer, v.subject, markBrief)
+	j.countWrong(v.wrong)
 }
 
 // followOutages is called when an epoch begins. An outage that lasts until the end of the run is not brief.
@@ -72,7 +75,7 @@ func (j *Judge) followOutages(e *epoch) {
 		}
 		restored := e.path(v.observer, v.subject)
 		if restored {
-			j.briefVerdict(v.observer, v.subject)
+			j.briefVerdict(v)
 		}
 		return restored
 	})

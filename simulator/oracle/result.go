@@ -84,6 +84,8 @@ type RunResult struct {
 	Bands []Band `json:"bands"`
 	// Rejected counts the justified verdicts that took a rejecting link for a crash.
 	Rejected int `json:"rejected,omitempty"`
+	// FirstWrong is the first of Verdicts.Wrong.
+	FirstWrong *WrongVerdict `json:"first_wrong,omitempty"`
 	// Examples are the first false positives, at most 50.
 	Examples []Example `json:"examples"`
 }
@@ -125,6 +127,8 @@ type Verdicts struct {
 	// Brief counts the justified verdicts about members whose outage lasted no longer than the scenario's brief_outage.
 	// They are not false positives, but an operator would not have wanted them.
 	Brief int `json:"brief,omitempty"`
+	// Wrong counts the verdicts on running nodes that were not cut off, paused or stopped for longer than brief_outage.
+	Wrong int `json:"wrong,omitempty"`
 	// FalseSubjects counts the nodes that were the subject of at least one false positive. FalseHealthySubjects counts
 	// those that were the subject of one while healthy.
 	FalseSubjects        int `json:"false_subjects"`

@@ -46,6 +46,13 @@ type series struct {
 	// Points are x, y and, where known, the interval's ends; the upper end is
 	// null when the data do not bound it.
 	Points []point `json:"points"`
+	// Pins are labeled points in the line's color, which need not lie on it.
+	Pins []pin `json:"pins,omitempty"`
+}
+
+type pin struct {
+	At   point  `json:"at"`
+	Text string `json:"text"`
 }
 
 type point []oracle.Number

@@ -14,6 +14,9 @@ import (
 
 var seedsFlag = usertext.Pattern(` --seeds ('[^']*'|\S+)`)
 
+// engineFlag matches the flag of run that tune and sweep lack: they run in virtual time.
+var engineFlag = usertext.Pattern(` --engine \S+`)
+
 // repeatCommand returns the command that runs only that seed, or "" if the result has no command.
 func repeatCommand(r *result.Result, seed uint64) string {
 	if r.Command == "" {
@@ -32,46 +35,17 @@ func repeatFailing(arms []result.Arm) string {
 	return ""
 }
 
-// advice says what other settings did for a failed expectation.
+// advice names the command that looks for settings which meet a failed expectation.
 func advice(r *result.Result, c oracle.Outcome) []step {
-	a := c.Advice
-	switch {
-	case a == nil:
+	rest, isRun := strings.CutPrefix(r.Command, "heartbeat simulate run ")
+	if c.Vary == "" || !isRun {
 		return nil
-	case a.Test != nil:
-		text := fmt.Sprintf("%s helps: %d of %d fresh runs fail with it, and %d without. Cost: %s.",
-			a.Helps, a.Test.After, a.Test.Runs, a.Test.Before, costText(a))
-		return []step{{Text: text}}
-	case a.Compare != "" && r.Command != "":
-		command := strings.Replace(seedsFlag().ReplaceAllString(r.Command, ""), " simulate run ", " simulate compare ", 1)
-		command = strings.Replace(command, " --engine virtual", "", 1)
-		seeds := "1-300" // the failure is rare
-		if slices.Contains(a.Untried, a.Compare) {
-			seeds = "1-30"
-		}
-		return []step{{"No setting was shown to help. This takes longer:", command + " --arm " + a.Compare + " --seeds " + seeds}}
-	case len(a.Tried) > 0:
-		return []step{{Text: "No setting was shown to help. Tried: " + strings.Join(a.Tried, ", ") + "."}}
 	}
-	return nil
-}
-
-func costText(a *oracle.Advice) string {
-	formats := map[string]string{
-		"host_detection_p50":    "a dead host fails after %s s instead of %s s",
-		"process_detection_p50": "a killed process fails after %s s instead of %s s",
-		"false_alarms":          "%s false positives per run instead of %s",
-		"packets_out":           "%s packets/s per node instead of %s",
+	rest = engineFlag().ReplaceAllString(rest, "")
+	if strings.HasPrefix(c.Vary, "verdict.") || strings.HasPrefix(c.Vary, "suspicion.") {
+		return []step{{"Search for timeouts that meet it:", "heartbeat simulate tune " + rest}}
 	}
-	var parts []string
-	for _, c := range a.Test.Costs {
-		parts = append(parts, fmt.Sprintf(formats[c.Name], figure(c.After), figure(c.Before)))
-	}
-	// A verdict on a paused process counts as a false positive, so no detection time covers one that never resumes.
-	if wait, ok := strings.CutPrefix(a.Helps, "verdict.stall="); ok {
-		parts = append(parts, "the verdict on a hung process waits "+wait)
-	}
-	return cmp.Or(strings.Join(parts, "; "), "none seen for a killed process, a dead host, false positives or packets")
+	return []step{{"Try other values of the setting behind it:", "heartbeat simulate sweep " + rest + " --vary " + c.Vary}}
 }
 
 // step is a command with its purpose.

@@ -217,9 +217,20 @@ func (p *Progress) left(now time.Time) string {
 	return text + ": "
 }
 
-// show writes a line when one is due. Progress that cannot be written is no reason
-// to stop the runs.
+// Status shows a line of the caller's, for work whose number of runs is not known in advance.
+func (p *Progress) Status(text string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.write(func(time.Time) string { return clean(text) })
+}
+
 func (p *Progress) show() {
+	p.write(func(now time.Time) string { return p.formation(now) + p.left(now) + p.figures() })
+}
+
+// write writes a line when one is due. Progress that cannot be written is no reason
+// to stop the runs.
+func (p *Progress) write(line func(now time.Time) string) {
 	now, pause := time.Now(), quiet
 	if p.width != nil {
 		pause = redraw
@@ -228,7 +239,7 @@ func (p *Progress) show() {
 		return
 	}
 	p.last = now
-	text := p.formation(now) + p.left(now) + p.figures()
+	text := line(now)
 	if p.width == nil {
 		_, _ = fmt.Fprintln(p.out, text)
 		return

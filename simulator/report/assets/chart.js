@@ -70,12 +70,16 @@ const charts = (() => {
     const width = Math.max(280, figure.clientWidth || 600);
     const xAxis = { ...spec.x, log: logX }, yAxis = { ...spec.y, log: logY };
     const xs = spec.lines.flatMap((l) => l.points.map((p) => p[0])), ys = spec.lines.flatMap((l) => l.points.flatMap((p) => p.slice(1)));
+    const pins = spec.lines.flatMap((line, i) => (line.pins || []).map((pin) => ({ ...pin, tone: style(line, i).tone })));
+    xs.push(...pins.map((pin) => pin.at[0]));
+    ys.push(...pins.map((pin) => pin.at[1]));
     if (spec.x.fit) xs.push(...(spec.x.names || spec.marks || []).map((m) => m.x), ...changes(spec).filter((c) => c.state !== "stopped").map((c) => c.at_s));
     const x = scale(xAxis, xs, margin.left, width - margin.right), y = scale(yAxis, ys, tall - margin.bottom, margin.top);
     const root = svg("svg", { viewBox: `0 0 ${width} ${tall}`, height: tall, role: "img", tabindex: "0", "aria-label": spec.title + ". The figures are in the tables of this page. Arrow keys move along the lines." });
     drawFrame(root, spec, x, spec.lanes ? { ticks: [] } : y, width);
     if (spec.lanes) drawLanes(root, spec.lanes, x, width);
     spec.lines.forEach((line, i) => drawLine(root, line, style(line, i), shapes[i % shapes.length], x, y, width));
+    drawPins(root, pins, x, y, width);
     if (spec.values) spec.lines.forEach((line) => drawValues(root, line, x, y));
     if (spec.x.fit) drawMoments(root, spec.marks || [], x, width);
     else (spec.marks || []).forEach((m, i) => {
@@ -101,6 +105,21 @@ const charts = (() => {
         svg("title", {}, lane.observer + ": " + c.state + (k ? " from " + clock(c.at_s) : "")))));
       root.append(group);
     });
+  }
+
+  // drawPins circles points and names them. A name moves up, or down near the top, until it covers no other.
+  function drawPins(root, pins, x, y, width) {
+    const taken = [];
+    for (const { at, text, tone } of pins) {
+      const px = x.place(at[0]), py = y.place(at[1]), room = 7 * text.length, step = py < tall / 2 ? 18 : -18;
+      const left = Math.max(0, Math.min(px + 14, width - margin.right - room));
+      let line = py + 1.5 * step;
+      while (taken.some((t) => Math.abs(t.line - line) < 17 && t.left < left + room && left < t.left + t.room)) line += step;
+      taken.push({ left, room, line });
+      root.append(svg("path", { d: `M${px} ${py + Math.sign(step) * 8}V${line}H${Math.max(px, left - 3)}`, fill: "none", stroke: tone }));
+      root.append(svg("circle", { cx: px, cy: py, r: 8, fill: "none", stroke: tone, "stroke-width": 2 }));
+      root.append(svg("text", { x: left, y: line + 4, class: "marktext", "data-pin": text }, text));
+    }
   }
 
   // drawMoments names marks above the chart. A name moves aside where it would cover another, or leave the chart.

@@ -45,6 +45,7 @@ func (a *app) simulateCmd() *cli.Command {
 			"cannot run on this host.",
 		Commands: []*cli.Command{
 			a.simulateRunCmd(),
+			a.simulateTuneCmd(),
 			a.simulateListCmd(),
 			a.simulateShowCmd(),
 			a.simulateCheckCmd(),
@@ -279,6 +280,12 @@ func commandLine(c *cli.Command) string {
 		if _, ok := f.(*cli.StringSliceFlag); ok {
 			for _, v := range c.StringSlice(name) {
 				words = append(words, "--"+name, v)
+			}
+			continue
+		}
+		if _, ok := f.(*cli.BoolFlag); ok {
+			if c.Bool(name) {
+				words = append(words, "--"+name)
 			}
 			continue
 		}

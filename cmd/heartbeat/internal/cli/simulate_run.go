@@ -28,8 +28,7 @@ func (a *app) simulateRunCmd() *cli.Command {
 		Name: "run", Usage: "run a scenario once per seed and check its expectations", ArgsUsage: scenarioArg,
 		Description: "With heartbeat-simulator installed next to heartbeat, a seed replays exactly in\n" +
 			"virtual time. Otherwise it fixes the faults and the network, but not goroutine\n" +
-			"scheduling. If an expectation fails, other settings are tested on fresh seeds.\n" +
-			"After Ctrl-C, the report covers the finished runs.\n" +
+			"scheduling. After Ctrl-C, the report covers the finished runs.\n" +
 			"The netns and compose engines run in real time, one seed at a time, so five\n" +
 			"seeds of three minutes take 15 minutes. Without --out, the compose engine writes to\n" +
 			"reports/NAME, where NAME is the scenario's name.",
@@ -101,11 +100,6 @@ func (a *app) simulateRun(ctx context.Context, c *cli.Command) error {
 	res, err := run(ctx, e, s.opts)
 	if err = s.finish(err); res == nil {
 		return cannotRun(err)
-	}
-	adjustable := slices.ContainsFunc(res.Checks, func(o oracle.Outcome) bool { return o.Vary != "" })
-	if err == nil && adjustable && !res.Partial && !on.RealTime() && !c.Bool("watch") {
-		fmt.Fprintln(a.stderr, "testing other settings; Ctrl-C skips that")
-		err = simulator.Advise(ctx, e, res, s.opts)
 	}
 	if len(res.Runs) == 0 && s.out != "" {
 		s.out = "" // the report of an earlier run tells more than one of nothing
