@@ -123,6 +123,7 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 		}
 		res.Checks[i].Measure = measureOf(&expected)
 	}
+	markInconclusive(e.Scenario.Expect, res)
 	if ctx.Err() != nil {
 		err = nil
 	}

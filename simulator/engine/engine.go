@@ -36,6 +36,14 @@ type Measures struct {
 	// Clock says how far the times can be trusted; nil in virtual time, which is
 	// exact.
 	Clock *Clock
+	// Unplanned are the pauses that the agents noticed and the plan did not order, as on an overloaded machine.
+	Unplanned []Pause
+}
+
+// Pause is a period in which a node's process did not run. At counts from time 0.
+type Pause struct {
+	Node    int
+	At, For time.Duration
 }
 
 // Clock says how far times can be trusted that come from real clocks.

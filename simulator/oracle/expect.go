@@ -27,6 +27,8 @@ type Outcome struct {
 	Holds   bool   `json:"holds"`
 	// Untested is true if nothing in the scenario can break the expectation. Holds is then true as well.
 	Untested bool `json:"untested,omitempty"`
+	// Inconclusive is true if only runs with an unplanned pause miss the expectation. Holds is then false.
+	Inconclusive bool `json:"inconclusive,omitempty"`
 	// Text describes the measured result in one sentence.
 	Text string `json:"text"`
 	// Seeds lists the seeds of the runs that violate the expectation. It is empty if the expectation holds, or applies

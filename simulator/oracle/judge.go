@@ -109,6 +109,11 @@ func (j *Judge) CPU(total time.Duration) { j.result.CPU = seconds(total) }
 // Clock notes how exact the times are.
 func (j *Judge) Clock(c Clock) { j.result.Clock = &c }
 
+// Unplanned notes a pause that the plan did not order.
+func (j *Judge) Unplanned(node int, at, length time.Duration) {
+	j.result.UnplannedPauses = append(j.result.UnplannedPauses, UnplannedPause{j.name(node), seconds(at), seconds(length)})
+}
+
 // advance lets the plan's actions happen up to and including a moment. What happens at the same moment
 // happens together, and before what nodes note at it.
 func (j *Judge) advance(to time.Duration) {

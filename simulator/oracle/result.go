@@ -78,6 +78,8 @@ type RunResult struct {
 	CPU Number `json:"cpu_s"`
 	// Clock describes the accuracy of the measured times. It is omitted for virtual time, which is exact.
 	Clock *Clock `json:"clock,omitempty"`
+	// UnplannedPauses are the pauses of real agents that the scenario did not order, as on an overloaded machine.
+	UnplannedPauses []UnplannedPause `json:"unplanned_pauses,omitempty"`
 	// Heat is the heatmap.
 	Heat Heat `json:"heat"`
 	// Bands are this run's faults and node stops, for display with the heatmap. Other seeds pick other nodes.
@@ -187,6 +189,13 @@ type Clock struct {
 	Step Number `json:"step_s"`
 	// Lag is the longest delay between an action's planned time and its effect. The oracle uses the time of the effect.
 	Lag Number `json:"lag_s"`
+}
+
+// UnplannedPause is a period in which an agent did not run, by its own account.
+type UnplannedPause struct {
+	Node string `json:"node"`
+	At   Number `json:"at_s"`
+	For  Number `json:"for_s"`
 }
 
 // Example is one false alarm.

@@ -181,9 +181,29 @@ func missedExpectations(arms []result.Arm) (missed []check) {
 		}
 	}
 	if missed == nil && tested == len(arms) {
-		return []check{{Holds: true, Expected: "the scenario's expectations", Text: "hold in every row"}}
+		return []check{{Holds: true, Expected: "the scenario's expectations", Text: "hold in every row" + despiteText(arms)}}
 	}
 	return missed
+}
+
+// despiteText names the verdicts on running nodes, which expectations can permit. It is empty without any.
+func despiteText(arms []result.Arm) string {
+	var labels []string
+	total := 0
+	for i := range arms {
+		running := 0
+		for _, f := range arms[i].Result.Faults {
+			running += f.Running
+		}
+		if running > 0 {
+			labels = append(labels, armName(&arms[i]))
+			total += running
+		}
+	}
+	if total == 0 {
+		return ""
+	}
+	return ", but they permit " + many(total, "verdict") + " on running nodes, with " + labelList(labels)
 }
 
 // labelList joins the first labels, and names a single parameter only once.

@@ -102,5 +102,29 @@ func misjudgedSplit(run oracle.RunResult) bool {
 	return len(detected) == 0 || inPart || run.Verdicts.Brief > 0
 }
 
+// unplannedText names the longest pause that the scenario did not order. It is empty without one.
+func unplannedText(r *result.Result) string {
+	var longest oracle.UnplannedPause
+	var seed uint64
+	pauses := 0
+	for i := range r.Runs {
+		for _, p := range r.Runs[i].UnplannedPauses {
+			pauses++
+			if p.For > longest.For {
+				longest, seed = p, r.Runs[i].Seed
+			}
+		}
+	}
+	if pauses == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("Unplanned pause: in seed %d, %s was paused for %s at %s, which the scenario did not order.",
+		seed, longest.Node, span(longest.For), span(max(0, longest.At)))
+	if pauses > 1 {
+		text += " The agents noticed " + many(pauses-1, "shorter one") + "."
+	}
+	return text
+}
+
 // capitalized takes a text of this package, which begins with an ASCII letter.
 func capitalized(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

@@ -20,7 +20,7 @@ const maxRows = 500
 func HTML(w io.Writer, r *result.Result) error {
 	p := &page{
 		Title: r.Scenario.Name, Description: description(result.Arm{Result: r}), Banner: resultBanner(r), About: about(r), Command: r.Command, AgainNote: againNote(r), Seconds: secondsOf(r.Engine),
-		Data: data{Heat: heatOf(r.Runs)},
+		Data: data{Heat: heatOf(r.Runs)}, Caveat: unplannedText(r),
 	}
 	if seed, ok := r.FailingSeed(); ok {
 		p.Failing = repeatCommand(r, seed)

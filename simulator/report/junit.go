@@ -124,6 +124,8 @@ func checkCase(r *result.Result, o *oracle.Outcome) junitCase {
 		c.Skipped = &junitMessage{Message: "not tested: no run finished"}
 	case o.Untested:
 		c.Skipped = &junitMessage{Message: o.Text}
+	case o.Inconclusive:
+		c.Error = &junitMessage{Message: unplannedText(r), Type: "inconclusive", Text: o.Text}
 	case !o.Holds:
 		text := o.Text
 		if len(o.Seeds) > 0 {

@@ -163,6 +163,9 @@ func (s *sheet) arms(arms []result.Arm, expectations []check, opts Options) {
 	}
 	for i := range arms {
 		s.brokenRuns(arms[i].Label+", aborted: ", arms[i].Result)
+		if text := unplannedText(arms[i].Result); text != "" {
+			s.words(0, &styleWarn, arms[i].Label+": "+text)
+		}
 	}
 	for _, arm := range arms {
 		i := slices.IndexFunc(arm.Result.Runs, func(run oracle.RunResult) bool { return len(run.Examples) > 0 })

@@ -220,6 +220,12 @@ func (l *life) history(h *History, zero time.Time, took []time.Duration) {
 		}
 	}
 	for _, ev := range l.links {
+		if ev.Kind == httpapi.EventPause {
+			if pause, ok := reportedPause(ev, h.Plan, zero); ok {
+				h.Pauses = append(h.Pauses, pause)
+			}
+			continue
+		}
 		if since, ok := place(ev.At); ok {
 			h.Links = append(h.Links, LinkEvent{At: since, Observer: l.node.index, Peer: ev.Node, Kind: ev.Kind, Fields: ev.Fields})
 		}

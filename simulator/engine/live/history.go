@@ -28,6 +28,8 @@ type History struct {
 	Releases []Release
 	// Links are the link events of the processes that ran until the end.
 	Links []LinkEvent
+	// Pauses are those that these processes noticed or heard of, planned or not.
+	Pauses []engine.Pause
 	// Notes are what they wrote into their journals on the way to verdicts.
 	Notes []Note
 	// Clock says how far the times can be trusted.
@@ -90,7 +92,7 @@ func (h *History) Replay(rec engine.Recorder) (engine.Measures, error) {
 		e.tell(rec)
 	}
 	rec.End(h.Plan.End)
-	return engine.Measures{CPU: h.CPU, Clock: &h.Clock}, nil
+	return engine.Measures{CPU: h.CPU, Clock: &h.Clock, Unplanned: unplanned(h.Pauses, h.Plan)}, nil
 }
 
 // entry is one thing to tell a recorder.

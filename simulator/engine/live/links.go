@@ -20,10 +20,11 @@ type LinkEvent struct {
 	Fields   map[string]string
 }
 
-// readLinkEvents reads the link events of a process that still runs at the end.
+// readLinkEvents reads the events about links and pauses of a process that still runs at the end.
 func (l *life) readLinkEvents(ctx context.Context) error {
 	var events []httpapi.Event
-	options := httpapi.EventOptions{Since: l.epoch + "-0.0", Include: []string{httpapi.EventLink, httpapi.EventUnreachable}, NoFollow: true}
+	kinds := []string{httpapi.EventLink, httpapi.EventUnreachable, httpapi.EventPause}
+	options := httpapi.EventOptions{Since: l.epoch + "-0.0", Include: kinds, NoFollow: true}
 	err := l.node.api().Events(ctx, options, func(ev httpapi.Event) error {
 		if slices.Contains(options.Include, ev.Kind) {
 			events = append(events, ev)

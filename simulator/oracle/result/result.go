@@ -106,6 +106,12 @@ func (r *Result) Holds() bool {
 	return !failed && !aborted
 }
 
+// Inconclusive reports whether expectations failed, but only in runs with an unplanned pause.
+func (r *Result) Inconclusive() bool {
+	failed := slices.ContainsFunc(r.Checks, func(c oracle.Outcome) bool { return !c.Holds && !c.Inconclusive })
+	return !failed && slices.ContainsFunc(r.Checks, func(c oracle.Outcome) bool { return c.Inconclusive })
+}
+
 // FailingSeed returns a seed that broke an expectation or was aborted.
 func (r *Result) FailingSeed() (uint64, bool) {
 	for _, c := range r.Checks {

@@ -21,6 +21,7 @@ const (
 	exitUnreachable  = 3
 	exitUnauthorised = 4
 	exitNoMember     = 5
+	exitInconclusive = 6
 	exitInterrupted  = 130 // 128 + SIGINT, as shells count
 )
 
@@ -38,6 +39,8 @@ const exitCodesTopic = `0    success, or a stream (events, monitor, members --wa
 4    the agent refused the request: the credentials are missing or wrong, or
      lack the required role
 5    no such member, key or service, or no such node in a trace
+6    a simulation on real agents is inconclusive: it missed expectations only
+     in runs in which the machine paused an agent
 130  interrupted with Ctrl-C before completion
 `
 

@@ -41,8 +41,8 @@ func (a *app) simulateCmd() *cli.Command {
 			"per random seed, by default in virtual time, which is much faster than real time.\n" +
 			"SCENARIO is a built-in name (see `heartbeat simulate list`) or a file;\n" +
 			"docs/simulate/scenarios.md explains how to write one. The exit code is 0 if all expectations\n" +
-			"hold, 1 if one fails or the run is interrupted, and 2 if the scenario is invalid or\n" +
-			"cannot run on this host.",
+			"hold, 1 if one fails or the run is interrupted, 2 if the scenario is invalid or\n" +
+			"cannot run on this host, and 6 if an unplanned pause of a real agent leaves it open.",
 		Commands: []*cli.Command{
 			a.simulateRunCmd(),
 			a.simulateTuneCmd(),

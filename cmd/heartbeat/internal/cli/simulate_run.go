@@ -121,6 +121,10 @@ func (a *app) simulateRun(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
+	if res.Inconclusive() {
+		err := fmt.Errorf("%s is inconclusive: the machine paused an agent in the runs that failed", res.Scenario.Name)
+		return &failure{code: exitInconclusive, err: err, hint: "run it again, on a machine with less load if it recurs"}
+	}
 	return notKept(res.Scenario.Name, res.Checks, res.Summary.BrokenOff)
 }
 
