@@ -164,8 +164,11 @@ func (t *tuner) tune(ctx context.Context) error {
 		return err
 	}
 	a.After = after
+	switch {
+	case a.Outcome == result.TuneChange && len(a.Overrides()) == 0:
+		a.Outcome = result.TuneKeep
 	// The search lowers all timeouts at once, so it can miss an expectation that the current settings meet.
-	if a.Outcome == result.TuneNone || !clearlyFaster(after, before) {
+	case a.Outcome == result.TuneNone, !clearlyFaster(after, before):
 		if err := t.keepIfSafe(ctx); err != nil {
 			return err
 		}
@@ -256,9 +259,7 @@ func (t *tuner) keepIfSafe(ctx context.Context) error {
 	a := &t.answer
 	a.Outcome, a.Obstacle = result.TuneKeep, ""
 	a.After, a.Evidence = a.Before, t.evidence(fresh)
-	for i := range a.Settings {
-		a.Settings[i].Value = a.Settings[i].Was
-	}
+	a.Settings = slices.DeleteFunc(a.Settings, func(s result.TunedSetting) bool { return s.Value != s.Was })
 	return nil
 }
 

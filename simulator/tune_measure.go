@@ -37,6 +37,7 @@ func (t *tuner) measureOn(ctx context.Context, set []string, seeds []uint64, x e
 	p.Set, p.Runs = append([]string{}, set...), len(runs)
 	for i := range runs {
 		p.Wrong += runs[i].Verdicts.Wrong
+		p.WrongRuns += min(1, runs[i].Verdicts.Wrong)
 		p.Packets += (runs[i].Load.UDP.PacketsOut + runs[i].Load.TCP.PacketsOut) / oracle.Number(len(runs))
 	}
 	return p, nil
@@ -110,7 +111,7 @@ func hungTime(e *Experiment, runs []oracle.RunResult) oracle.Number {
 }
 
 // curveFactors scale the timeouts that the search has found. The cliff is near 0.8, because of the longer faults.
-var curveFactors = []float64{0.4, 0.6, 0.75, 1, 1.5}
+var curveFactors = []float64{0.3, 0.5, 0.7, 1, 1.4}
 
 func (t *tuner) measureCurve(ctx context.Context, c *candidate) error {
 	var last []string
@@ -119,12 +120,12 @@ func (t *tuner) measureCurve(ctx context.Context, c *candidate) error {
 		if i > 0 && slices.Equal(set, last) {
 			continue
 		}
-		p, err := t.measureOn(ctx, set, t.seeds, extra{DeadHost: true})
-		if factor == 1 && slices.Equal(set, t.answer.After.Set) {
-			p = t.answer.After
-		}
-		if err != nil {
-			return err
+		p := t.answer.After
+		if !slices.Equal(set, p.Set) {
+			var err error
+			if p, err = t.measureOn(ctx, set, t.seeds, extra{DeadHost: true}); err != nil {
+				return err
+			}
 		}
 		t.answer.Curve, last = append(t.answer.Curve, *p), set
 	}

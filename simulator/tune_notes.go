@@ -35,12 +35,11 @@ func (t *tuner) missingFaults() (notes []string) {
 	}
 	sooner := after.DeadHost < before.DeadHost
 	if sooner && !pauses(true) {
-		notes = append(notes, "The scenario has no frozen host, so these settings may fail every VM that is migrated. "+
-			"If you run VMs, add a pause with machine: true.")
+		notes = append(notes, "The scenario has no frozen host (pause with machine: true), so these settings may fail "+
+			"every VM that is migrated.")
 	}
 	if after.Hung < before.Hung && !pauses(false) {
-		notes = append(notes, "The scenario has no paused process, so these settings may fail an agent that is "+
-			"throttled or swapped out. To cover that, add a pause.")
+		notes = append(notes, "The scenario has no paused process, so a throttled agent may be failed.")
 	}
 	if sooner && !lossy(sc) {
 		notes = append(notes, "The scenario loses no packets. If your network does, add loss and burst.")

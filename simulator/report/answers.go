@@ -192,8 +192,8 @@ func despiteText(arms []result.Arm) string {
 	total := 0
 	for i := range arms {
 		running := 0
-		for _, f := range arms[i].Result.Faults {
-			running += f.Running
+		for _, run := range arms[i].Result.Runs {
+			running += run.Verdicts.False() + run.Verdicts.Justified.Sum()
 		}
 		if running > 0 {
 			labels = append(labels, armName(&arms[i]))

@@ -102,9 +102,15 @@ func TestSuspicionsInFewSeedsDecideNothing(t *testing.T) {
 	}
 }
 
-func TestALongerStallIsNotFree(t *testing.T) {
-	if got := costText(&oracle.Advice{Helps: "verdict.stall=12s", Test: &oracle.AdviceTest{}}); !strings.Contains(got, "hung process waits 12s") {
-		t.Error(got)
+func TestExpectationsThatHoldNameVerdictsOnRunningNodes(t *testing.T) {
+	arm := func(label string, justified int) result.Arm {
+		runs := make([]oracle.RunResult, 1)
+		runs[0].Verdicts.Justified.Healthy = justified
+		return result.Arm{Label: label, Result: &result.Result{Runs: runs, Checks: []oracle.Outcome{{Holds: true}}}}
+	}
+	got := missedExpectations([]result.Arm{arm("for=1s", 0), arm("for=3s", 7)})[0].Text
+	if want := "hold in every row, but they permit 7 verdicts on running nodes, with for=3s"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

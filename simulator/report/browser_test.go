@@ -71,6 +71,9 @@ func TestPagesInABrowser(t *testing.T) {
 			if strays := browsertest.Eval[int](b, "document.querySelectorAll('img, iframe, object, embed').length"); strays > 0 {
 				t.Errorf("%d elements came out of texts", strays)
 			}
+			if covered := browsertest.Eval[[]string](b, coveredLabels); len(covered) > 0 {
+				t.Errorf("labels run into a later occurrence of their fault: %q", covered)
+			}
 			b.Do(chromedp.EmulateViewport(390, 800))
 			wide := browsertest.Eval[float64](b, "document.documentElement.scrollWidth - 390")
 			// The page draws itself anew a moment after it was made narrow.
@@ -84,6 +87,13 @@ func TestPagesInABrowser(t *testing.T) {
 		})
 	}
 }
+
+// coveredLabels lists the labels of faults that overlap any bar but the first of their lane.
+const coveredLabels = `[...document.querySelectorAll("#heat-bands .lane")].filter((lane) => {
+	const t = lane.querySelector("text").getBoundingClientRect();
+	return [...lane.querySelectorAll(":scope > rect")].slice(1).map((r) => r.getBoundingClientRect())
+		.some((r) => r.left < t.right && t.left < r.right && r.top < t.bottom && t.top < r.bottom);
+}).map((lane) => lane.textContent)`
 
 // shown is a cell as the page has it.
 type shown struct {

@@ -32,6 +32,7 @@ func pages(t testing.TB) map[string]func(io.Writer) error {
 		"engines":         func(w io.Writer) error { return HTMLComparison(w, engines(t)) },
 		"sweep":           func(w io.Writer) error { return HTMLSweep(w, read[result.Sweep](t, "sweep")) },
 		"load":            func(w io.Writer) error { return HTMLLoadCurve(w, read[result.LoadCurve](t, "load")) },
+		"tuning":          func(w io.Writer) error { return HTMLTuning(w, read[result.Tuning](t, "tuning")) },
 		"no-arms":         func(w io.Writer) error { return HTMLComparison(w, &result.Comparison{}) },
 		"no-points":       func(w io.Writer) error { return HTMLSweep(w, &result.Sweep{}) },
 	}

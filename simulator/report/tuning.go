@@ -71,14 +71,14 @@ func tunedBanner(a *result.TunedArm) *banner {
 	if ratio(before, after) < ratio(a.Before.Hung, a.After.Hung) && ratio(before, after) < 1.1 {
 		name, before, after = "A hung process", a.Before.Hung, a.After.Hung
 	}
-	text := fmt.Sprintf("%s is declared failed after %s instead of %s", name, tunedTime(after), tunedTime(before))
+	text := fmt.Sprintf("%s is failed after %s instead of %s", name, tunedTime(after), tunedTime(before))
 	switch {
 	case after < before:
 		return &banner{Kind: "good", Word: "faster", Text: text + ", with no wrong verdict"}
 	case a.Before.Wrong > 0:
 		return &banner{Kind: "warn", Word: "slower", Text: text + ", which prevents " + many(a.Before.Wrong, "wrong verdict")}
 	}
-	return &banner{Kind: "warn", Word: "slower", Text: text + ", because the current settings do not pass the confirmation"}
+	return &banner{Kind: "warn", Word: "slower", Text: text + ", because the current settings failed with fresh seeds or longer faults"}
 }
 
 // ratio is the larger of two times divided by the smaller.
@@ -160,9 +160,8 @@ func evidenceText(a *result.TunedArm) string {
 	if e.Runs == 0 {
 		return ""
 	}
-	return fmt.Sprintf("No wrong verdict in %s of such faults: seeds %s, as written and with each fault a quarter longer. "+
-		"With 95%% confidence, wrong verdicts are on average more than %s of such faults apart.",
-		hoursText(e.Hours), e.Seeds, hoursText(e.MeanHours))
+	return fmt.Sprintf("No wrong verdict in %s of such faults, also with each a quarter longer. "+
+		"With 95%% confidence, such faults cause less than one in %s.", hoursText(e.Hours), hoursText(e.MeanHours))
 }
 
 func hoursText(hours oracle.Number) string {
@@ -226,10 +225,10 @@ func curveTable(a *result.TunedArm) *grid {
 func tradeOff(t *result.Tuning) chart {
 	c := chart{
 		Title: "Each curve scales the timeouts of one detector. Lower and further left is better.",
-		X:     axis{Label: "seconds until a dead host is declared failed"}, Y: axis{Label: "wrong verdicts per run"},
+		X:     axis{Label: "seconds until a dead host is declared failed"}, Y: axis{Label: "runs with a wrong verdict", Percent: true},
 	}
 	place := func(p *result.TunePoint) point {
-		return point{p.DeadHost, oracle.Number(p.Wrong) / oracle.Number(p.Runs)}
+		return point{p.DeadHost, oracle.Number(p.WrongRuns) / oracle.Number(p.Runs)}
 	}
 	for i := range t.Arms {
 		a := &t.Arms[i]

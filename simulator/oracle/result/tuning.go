@@ -92,9 +92,10 @@ type TunePoint struct {
 	DeadHost oracle.Number `json:"dead_host_s"`
 	Crash    oracle.Number `json:"crash_s,omitempty"`
 	Hung     oracle.Number `json:"hung_s,omitempty"`
-	// Wrong counts the wrong verdicts in Runs runs of the scenario as written.
-	Wrong int `json:"wrong"`
-	Runs  int `json:"runs"`
+	// Wrong counts the wrong verdicts in Runs runs of the scenario as written, and WrongRuns the runs with any.
+	Wrong     int `json:"wrong"`
+	WrongRuns int `json:"wrong_runs"`
+	Runs      int `json:"runs"`
 	// IdlePackets and Packets are sent per node and second: without faults, and in the scenario.
 	IdlePackets oracle.Number `json:"idle_packets,omitempty"`
 	Packets     oracle.Number `json:"packets"`

@@ -110,7 +110,7 @@ const charts = (() => {
   // drawPins circles points and names them. A name moves up, or down near the top, until it covers no other.
   function drawPins(root, pins, x, y, width) {
     const taken = [];
-    for (const { at, text, tone } of pins) {
+    for (const { at, text, tone } of pins.toSorted((a, b) => b.at[0] - a.at[0])) { // from the right, so that no leader crosses a name
       const px = x.place(at[0]), py = y.place(at[1]), room = 7 * text.length, step = py < tall / 2 ? 18 : -18;
       const left = Math.max(0, Math.min(px + 14, width - margin.right - room));
       let line = py + 1.5 * step;

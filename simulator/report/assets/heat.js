@@ -119,9 +119,14 @@ const heat = (() => {
   }
 
   function drawBands() {
-    const list = lanes(), h = 19, total = list.length * h + (list.length ? 5 : 0);
+    // The label of a repeated fault has a line of its own, because it would run into the next occurrence.
+    const list = lanes(), h = 19, lines = (lane) => lane.spans.length > 1 ? 2 : 1;
+    const total = list.reduce((sum, lane) => sum + lines(lane) * h, list.length ? 5 : 0);
+    let top = 0;
     const root = svg("svg", { width, height: total, role: "list", "aria-label": "Faults" });
-    list.forEach((lane, i) => {
+    list.forEach((lane) => {
+      const label = top + 13.5, y = top + (lines(lane) - 1) * h + 1;
+      top += lines(lane) * h;
       const when = lane.spans.length > 4 ? lane.spans.length + " times from " + clock(lane.spans[0][0]) + " to " + clock(Math.max(...lane.spans.map((s) => s[1])))
         : lane.spans.map(([from, to]) => clock(from) + " to " + clock(to)).join(", ");
       const g = svg("g", { class: "lane", role: "listitem", tabindex: "0", "data-kind": lane.kind, "data-from": lane.spans[0][0], "data-to": lane.spans[lane.spans.length - 1][1], "aria-label": lane.text + ": " + when });
@@ -129,12 +134,12 @@ const heat = (() => {
       const tint = svg("g", { opacity: .26 }); // as one layer, because overlapping spans would hide the label
       g.append(tint);
       for (const [from, to] of lane.spans) {
-        tint.append(svg("rect", { x: xOf(from), y: i * h + 1, width: Math.max(1.5, xOf(to) - xOf(from)), height: h - 3, rx: 3, fill: tone }));
-        g.append(svg("rect", { x: xOf(from), y: i * h + 1, width: Math.min(2.5, Math.max(1.5, xOf(to) - xOf(from))), height: h - 3, rx: 1, fill: tone }));
+        tint.append(svg("rect", { x: xOf(from), y, width: Math.max(1.5, xOf(to) - xOf(from)), height: h - 3, rx: 3, fill: tone }));
+        g.append(svg("rect", { x: xOf(from), y, width: Math.min(2.5, Math.max(1.5, xOf(to) - xOf(from))), height: h - 3, rx: 1, fill: tone }));
       }
       const beyond = first > gutter + (width - gutter) * .62;
       const most = Math.floor((beyond ? first - gutter : width - first) / 6.1) - 2;
-      g.append(svg("text", { x: beyond ? first - 6 : first + 7, y: i * h + 13.5, "text-anchor": beyond ? "end" : "start" }, lane.text.length > most ? lane.text.slice(0, Math.max(1, most - 1)) + "…" : lane.text));
+      g.append(svg("text", { x: beyond ? first - 6 : first + 7, y: label, "text-anchor": beyond ? "end" : "start" }, lane.text.length > most ? lane.text.slice(0, Math.max(1, most - 1)) + "…" : lane.text));
       const show = (x, y) => tip.show(lane.text + "\n" + when, x, y);
       g.addEventListener("pointermove", (e) => show(e.clientX, e.clientY));
       g.addEventListener("pointerleave", () => tip.hide());
