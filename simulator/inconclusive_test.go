@@ -24,7 +24,7 @@ func (b *busyMachine) Play(
 ) (engine.Measures, error) {
 	m, err := b.Engine.Play(ctx, sc, seed, rec, passed)
 	if slices.Contains(b.seeds, seed) {
-		m.Unplanned = []engine.Pause{{Node: 1, At: time.Second, For: 9 * time.Second}}
+		rec.(engine.PauseRecorder).Unplanned(engine.Pause{Node: 1, At: time.Second, For: 9 * time.Second})
 	}
 	return m, err
 }

@@ -136,6 +136,9 @@ func (r *recorder) Reached(at time.Duration, observer int, subject string, unrea
 // SentByType implements engine.SignalRecorder.
 func (r *recorder) SentByType(bytes map[string]uint64) { r.judge.SentByType(bytes) }
 
+// Unplanned implements engine.PauseRecorder.
+func (r *recorder) Unplanned(p engine.Pause) { r.judge.Unplanned(p.Node, p.At, p.For) }
+
 // Sent implements engine.Recorder.
 func (r *recorder) Sent(node int, from, to time.Duration, l engine.Load) {
 	r.digest(uint64(to), uint64(node), l.PacketsOut, l.UDPBytesOut, l.UDPBytesIn, l.TCPBytesOut)

@@ -36,8 +36,6 @@ type Measures struct {
 	// Clock says how far the times can be trusted; nil in virtual time, which is
 	// exact.
 	Clock *Clock
-	// Unplanned are the pauses that the agents noticed and the plan did not order, as on an overloaded machine.
-	Unplanned []Pause
 }
 
 // Pause is a period in which a node's process did not run. At counts from time 0.
@@ -112,6 +110,12 @@ type SignalRecorder interface {
 	Reached(at time.Duration, observer int, subject string, unreachable bool)
 	// SentByType reports, just before End, the UDP bytes that all nodes have sent since time 0.
 	SentByType(bytes map[string]uint64)
+}
+
+// PauseRecorder is a Recorder that also wants the pauses that the plan did not order, as on an overloaded machine.
+type PauseRecorder interface {
+	// Unplanned reports, just before End, a pause that an agent has noticed.
+	Unplanned(Pause)
 }
 
 // FormationObserver follows a run before time 0, which takes minutes in a large cluster.

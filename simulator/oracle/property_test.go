@@ -142,6 +142,10 @@ func TestJudgeAgreesWithItsNaiveTwin(t *testing.T) {
 			t.Fatalf("%swithout an early signal, verdicts %+v do not fit withdrawals %+v", text, v, w)
 		}
 		got.Verdicts.Brief, got.Declared, got.Partitions, got.Withdrawals = 0, nil, nil, Withdrawals{} // the twin has none
+		if v := got.Verdicts; v.Wrong < v.FalseHealthy.Sum() || v.Wrong > v.False()+v.Late+v.Justified.Sum() {
+			t.Fatalf("%sthe wrong verdicts do not fit their classes: %+v", text, v)
+		}
+		got.Verdicts.Wrong, got.FirstWrong = 0, nil
 		booked := 0
 		for _, f := range got.Faults {
 			booked += f.Victims.Verdicts + f.Reverse.Verdicts + f.Bystanders.Verdicts

@@ -91,8 +91,13 @@ func (h *History) Replay(rec engine.Recorder) (engine.Measures, error) {
 	for _, e := range h.entries(rec.Notes()) {
 		e.tell(rec)
 	}
+	if rec, ok := rec.(engine.PauseRecorder); ok {
+		for _, p := range unplanned(h.Pauses, h.Plan) {
+			rec.Unplanned(p)
+		}
+	}
 	rec.End(h.Plan.End)
-	return engine.Measures{CPU: h.CPU, Clock: &h.Clock, Unplanned: unplanned(h.Pauses, h.Plan)}, nil
+	return engine.Measures{CPU: h.CPU, Clock: &h.Clock}, nil
 }
 
 // entry is one thing to tell a recorder.

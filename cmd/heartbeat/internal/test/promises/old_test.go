@@ -130,6 +130,9 @@ func TestOldScenario(t *testing.T) {
 // inWords lists what a scenario says in the words of the format, such as
 // "timeline[2].link.loss=30%". What it leaves out is not listed.
 func inWords(path string, v reflect.Value, into *[]string) {
+	if r, ok := v.Interface().(scenario.DurationRange); ok && r.Min == r.Max { // the lists have it as a duration
+		v = reflect.ValueOf(r.Min)
+	}
 	if text, ok := v.Interface().(fmt.Stringer); ok && v.Kind() != reflect.Pointer {
 		*into = append(*into, path+"="+text.String())
 		return
