@@ -29,7 +29,7 @@ func TerminalTuning(w io.Writer, t *result.Tuning, opts Options) error {
 			s.line()
 			s.words(0, nil, settingsTitle(a))
 			for _, line := range lines {
-				s.line("  ", clean(line))
+				s.line("  ", line)
 			}
 		}
 		if table := tunedTable(a); table != nil {
@@ -109,28 +109,48 @@ var memberlistFields = map[string]string{
 	"suspicion.mult": "SuspicionMult", "suspicion.max_timeout_mult": "SuspicionMaxTimeoutMult",
 }
 
-// settingLines returns the settings as lines of YAML, each with its limit as a comment.
-func settingLines(a *result.TunedArm) (lines []string) {
+// settingLines returns the settings as lines of an agent's file or of memberlist.Config, each with its reason.
+func settingLines(a *result.TunedArm) []string {
+	var keys, values []string
 	widest := 0
 	for _, s := range a.Settings {
 		key := s.Key
 		if scenario.IsLibrary(a.Detector) {
 			key = cmp.Or(memberlistFields[key], key)
 		}
-		lines = append(lines, key+": "+s.Value)
-		widest = max(widest, len(key+": "+s.Value))
+		keys = append(keys, key)
+		widest = max(widest, len(lastPart(key)+s.Value))
 	}
 	for i, s := range a.Settings {
 		comment := "no fault limits it"
 		switch {
 		case s.LimitedBy != "":
-			comment = "limited by " + s.LimitedBy
+			comment = "limited by " + clean(s.LimitedBy)
 		case strings.HasPrefix(s.Key, "probe."):
 			comment = "within --packets"
 		case s.Key == "suspicion.max_timeout_mult":
 			comment = "waits for no confirmations"
 		}
-		lines[i] = pad(lines[i], widest) + "  # " + comment
+		values = append(values, pad(s.Value, widest-len(lastPart(keys[i])))+"  # "+comment)
+	}
+	return NestSettings(keys, values)
+}
+
+func lastPart(key string) string { return key[strings.IndexByte(key, '.')+1:] }
+
+// NestSettings returns the lines of an agent's file, which has no dotted keys. The keys of a section must be adjacent.
+func NestSettings(keys, values []string) (lines []string) {
+	open := ""
+	for i, key := range keys {
+		section, name, nested := strings.Cut(key, ".")
+		if !nested {
+			lines = append(lines, key+": "+values[i])
+			continue
+		}
+		if section != open {
+			lines, open = append(lines, section+":"), section
+		}
+		lines = append(lines, "  "+name+": "+values[i])
 	}
 	return lines
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v3"
@@ -167,10 +168,12 @@ func checkTunedFile(dir string) error {
 // writeTuned writes the settings of the first arm that agents can run. Without such settings it removes the file of an
 // earlier search, which would pass for this one's advice.
 func (s *simulation) writeTuned(e *simulator.Experiment, tuning *results.Tuning) error {
-	i := slices.IndexFunc(tuning.Arms, func(a results.TunedArm) bool { return a.Outcome.Safe() && !scenario.IsLibrary(a.Detector) })
 	if s.out == "" {
 		return nil
 	}
+	i := slices.IndexFunc(tuning.Arms, func(a results.TunedArm) bool {
+		return a.Outcome.Safe() && !scenario.IsLibrary(a.Detector)
+	})
 	if i < 0 {
 		if err := os.Remove(filepath.Join(s.out, tunedFile)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("cannot remove the settings of an earlier search: %w", err)
@@ -185,9 +188,12 @@ func (s *simulation) writeTuned(e *simulator.Experiment, tuning *results.Tuning)
 	settings := cluster.AgentSettings()
 	text := fmt.Sprintf("%s for the scenario %s.\n# Add these lines to the configuration of every agent.\nprofile: %s\n",
 		tunedHeader, tuned.Scenario.Name, cluster.Profile)
-	for _, key := range slices.Sorted(maps.Keys(settings)) {
-		text += fmt.Sprintf("%s: %q\n", key, settings[key])
+	keys := slices.Sorted(maps.Keys(settings))
+	var values []string
+	for _, key := range keys {
+		values = append(values, strconv.Quote(settings[key]))
 	}
+	text += strings.Join(report.NestSettings(keys, values), "\n") + "\n"
 	return s.write(tunedFile, func(w io.Writer) error {
 		_, err := io.WriteString(w, text)
 		return err
