@@ -8,6 +8,7 @@ import (
 	"log"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"heartbeat/gossip"
@@ -83,7 +84,13 @@ func runWithCheckpoints(ctx context.Context, cfg gossip.Config, file string, see
 		joined(node)
 	}()
 
-	save := func() error { return gossip.WriteFileAtomic(file, node.Checkpoint(), 0o600) }
+	var saving sync.Mutex // or an older checkpoint could replace a newer one
+	save := func() error {
+		saving.Lock()
+		defer saving.Unlock()
+		return gossip.WriteFileAtomic(file, node.Checkpoint(), 0o600)
+	}
+	node.SaveCheckpoints(func(context.Context) error { return save() })
 	for tick := time.Tick(10 * time.Second); ; {
 		select {
 		case <-tick:

@@ -138,7 +138,7 @@ func TestReleasesWaitWhileTheMajorityDependsOnASuspect(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(20 * time.Second) // n5 still counts
 		f.powerOff(3)
 		f.awaitState(time.Minute, "n4", membership.Failed)
 		pending := func(nodes []*gossip.Node) (count int) {

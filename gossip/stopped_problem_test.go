@@ -1,6 +1,7 @@
 package gossip_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -146,7 +147,11 @@ func TestConfirmMajorityNoticesAPartitionBeforeTheView(t *testing.T) {
 func TestCheckpointIsDueAfterAnAdmission(t *testing.T) {
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 		r := newRestarts(t, net, 3, settled)
-		due := r.all[0].CheckpointDue()
+		due := make(chan struct{}, 1)
+		r.all[0].SaveCheckpoints(func(context.Context) error {
+			due <- struct{}{}
+			return nil
+		})
 		<-due
 		r.add(false)
 		time.Sleep(20 * time.Second)

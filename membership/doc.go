@@ -56,7 +56,7 @@
 //  8. A verdict needs the quorum, the timeout and an unanswered final probe: verdict.go.
 //  9. Without a quorum, memberlist's report applies once this node's probes confirm it: memberlist_heldback.go.
 //  10. A node that cannot reach most members reports itself in the minority, or isolated: majority_condition.go.
-//     Only the majority admits newcomers and forgets failed members: majority_admission.go.
+//     Only the majority admits newcomers and removes failed members: majority_admission.go, majority_removal.go.
 //     Whether its side may act is one value: majority.go.
 //  11. A member that answers few of its witnesses' pings goes on probation: probation_loss.go.
 //  12. A member that fails again soon after its return comes back on probation: probation_flapping.go.

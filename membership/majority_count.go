@@ -20,10 +20,11 @@ func (c *Core) side(includes func(*row) bool) side { return c.sideAmong(isStable
 
 func isStable(r *row) bool { return r.stable }
 
-// sideAmong is side for another set than the stable members.
+// sideAmong is side for another set than the stable members. A member whose removal is proposed counts only against a
+// side.
 func (c *Core) sideAmong(counts, includes func(*row) bool) (s side) {
 	for _, r := range c.table.rows {
-		if !counts(r) {
+		if !counts(r) || (r.removal == RemovalProposed && includes(r)) {
 			continue
 		}
 		in := 0
@@ -90,7 +91,7 @@ func (c *Core) winsAmong(counts func(*row) bool) bool {
 	var present, absent []string
 	for _, r := range c.table.rows {
 		switch {
-		case !counts(r):
+		case !counts(r), r.removal == RemovalProposed && isAlive(r):
 		case isAlive(r):
 			present = append(present, r.fact.name)
 		default:

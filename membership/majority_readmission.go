@@ -86,7 +86,7 @@ func (c *Core) ReadmissionOf(name string) Readmission {
 // absent are the members of its last run of which it has no news. unaware are those that had failed when it left.
 // It costs O(n).
 func (c *Core) Readmission(absent Awaited, unaware []string) Readmission {
-	missing := slices.DeleteFunc(absent.stable(), func(name string) bool {
+	missing := slices.DeleteFunc(c.counting(absent), func(name string) bool {
 		r := c.table.get(name) // if it is listed as left, that is an earlier leave which another node has restored
 		return r != nil && (r.stable || r.awaitsReadmission())
 	})
@@ -99,7 +99,7 @@ func (c *Core) Readmission(absent Awaited, unaware []string) Readmission {
 			others = min(others, r.returning)
 		case r.awaitsReadmission():
 			others = MissesStayers
-		case !r.stable:
+		case !r.stable, r.removal == RemovalProposed && isAlive(r):
 		case r.phase == phaseAlive:
 			present = append(present, r.fact.name)
 		case !ephemeral(r.fact.tags):

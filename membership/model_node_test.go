@@ -74,7 +74,7 @@ func (n *node) start() {
 	n.status, n.changed, n.process = running, n.now, process{core: core}
 	self := rumor{about: n, state: Alive, inc: 1, life: n.life, port: uint16(7946 + n.rand.IntN(2))}
 	n.peers[n.id] = self
-	n.step(Joined{Name: n.name, Addr: self.addr(), Incarnation: 1, Life: n.life, Rolls: n.rolls})
+	n.step(Joined{Name: n.name, Addr: self.addr(), Incarnation: 1, Life: n.life, Rolls: n.rolls, KnowsRemovals: n.rolls})
 	for _, other := range n.others(nil) {
 		n.after(time.Millisecond, func() { n.pushPull(other) })
 	}
@@ -222,7 +222,7 @@ func (n *node) merge(m rumor) {
 		return
 	case m.state == Alive && m.inc > known.inc:
 		n.peers[id], n.accusers[id] = m, nil
-		if in := (Joined{Name: name, Addr: m.addr(), Incarnation: m.inc, Life: m.life, Rolls: n.rolls}); known.state.held() {
+		if in := (Joined{Name: name, Addr: m.addr(), Incarnation: m.inc, Life: m.life, Rolls: n.rolls, KnowsRemovals: n.rolls}); known.state.held() {
 			n.step(Updated(in))
 		} else {
 			n.step(in)
@@ -264,7 +264,7 @@ func (n *node) restore(o *node, life uint32) {
 	}
 	m.state, n.accusers[o.id] = Alive, nil
 	if before == Failed {
-		n.step(Joined{Name: o.name, Addr: m.addr(), Incarnation: m.inc, Life: life, Rolls: true})
+		n.step(Joined{Name: o.name, Addr: m.addr(), Incarnation: m.inc, Life: life, Rolls: true, KnowsRemovals: true})
 	}
 }
 
@@ -293,7 +293,8 @@ func (n *node) accusedBy(from, subject *node, inc uint32) {
 func (n *node) pushPull(o *node) {
 	push := func(from, to *node, then func()) {
 		peers, records := from.peers, from.core.Records(epoch.Add(n.now))
-		stable, shared := from.core.Stable(), from.core.SharedView()
+		removals := from.core.Removals()
+		stable, shared := from.core.Stable(), from.core.Share().Stable
 		from.send(to, "member list", func() {
 			for _, m := range peers {
 				if m.state == Suspect || m.state == Failed {
@@ -314,9 +315,9 @@ func (n *node) pushPull(o *node) {
 					to.step(Outdated{Contested: []string{r.Name}})
 				}
 			}
-			if to.core.now < time.Minute {
+			if to.core.now < time.Minute || removals != nil {
 				joins := to.core.now < time.Second || to.core.Returning()
-				to.step(Inherited{Stable: shared, Routine: !joins})
+				to.step(Inherited{Stable: shared, Routine: !joins, Removals: removals})
 			}
 			then()
 		})
@@ -574,6 +575,15 @@ func (n *node) execute(e Effect) {
 		n.restore(n.named(e.Subject), e.Life)
 	case Reconcile:
 		n.pushPull(n.named(e.Subject.Name))
+	case Proposal:
+		var saved []string
+		for _, o := range n.others(n.holds) {
+			n.send(o, "proposal", func() {
+				o.step(Removals{List: e.Removals})
+				o.send(n, "proposal saved", func() { saved = append(saved, o.name) })
+			})
+		}
+		n.after(3*time.Second, func() { n.step(ProposalSaved{Removals: e.Removals, By: saved}) })
 	case Save: // the model has no disk
 	default:
 		n.t.Fatalf("the model cannot execute %T", e)

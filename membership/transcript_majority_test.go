@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// majority prints the answer, and the members that count. The names are n1 to n9.
+// majority prints the answer, and the members that count. The names are n1 to n40.
 func (p *player) majority() string {
 	m := p.core.View(p.now).Majority()
 	words := []string{string(m.Result), string(m.Reason)}
@@ -17,25 +17,19 @@ func (p *player) majority() string {
 	if !m.Unopposed() {
 		words = append(words, "opposed")
 	}
-	names := func(hashes []uint32) (names []string) {
-		for i := 1; i <= 9; i++ {
-			for _, hash := range hashes {
-				if name := fmt.Sprint("n", i); hash == StableHash(name) {
-					names = append(names, name)
-				}
-			}
-		}
-		return names
-	}
-	stable := names(p.core.Stable())
+	stable := hashedNames(p.core.Stable())
 	words = append(words, fmt.Sprint("stable=", stable))
-	if shared := names(p.core.SharedView()); !slices.Equal(shared, stable) {
+	if shared := hashedNames(p.core.Share().Stable); !slices.Equal(shared, stable) {
 		words = append(words, fmt.Sprint("shared=", shared))
 	}
-	if newcomers := p.core.Newcomers(); newcomers != nil {
-		words = append(words, fmt.Sprint("newcomers=", newcomers))
+	if removals := p.core.Removals(); removals != nil {
+		words = append(words, fmt.Sprint("removals=", formatRemovals(removals)))
 	}
-	if p.core.Outvoted() {
+	peers, frozen := p.core.ViewPeers()
+	if peers != nil {
+		words = append(words, fmt.Sprint("peers=", peers))
+	}
+	if frozen {
 		words = append(words, "outvoted")
 	}
 	if p.saves {
@@ -43,6 +37,43 @@ func (p *player) majority() string {
 	}
 	p.saves = false
 	return strings.Join(strings.Fields(strings.Join(words, " ")), " ") + "\n"
+}
+
+func hashedNames(hashes []uint32) (names []string) {
+	for i := 1; i <= 40; i++ {
+		for _, hash := range hashes {
+			if name := fmt.Sprint("n", i); hash == StableHash(name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+var removalSteps = []string{"none", "proposed", "confirmed", "over", "unknown"}
+
+// formatRemovals writes each as NAME:EPOCH:STEP.
+func formatRemovals(list []Removal) (words []string) {
+	for _, e := range list {
+		words = append(words, fmt.Sprintf("%s:%d:%s", hashedNames([]uint32{e.Member})[0], e.Epoch, removalSteps[e.Step]))
+	}
+	slices.Sort(words)
+	return words
+}
+
+// removals reads the form of formatRemovals.
+func (a *arguments) removals(key string) (list []Removal) {
+	words, _ := a.take(key)
+	for _, word := range words {
+		var e Removal
+		var name, step string
+		if _, err := fmt.Sscan(strings.ReplaceAll(word, ":", " "), &name, &e.Epoch, &step); err != nil {
+			a.t.Fatal(err)
+		}
+		e.Member, e.Step = StableHash(name), RemovalStep(slices.Index(removalSteps, step))
+		list = append(list, e)
+	}
+	return list
 }
 
 func (p *player) readmission(a *arguments) string {

@@ -24,7 +24,7 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //
 //	new self=n1 [stable=30s lapse=0s longest=30s failed=72h left=24h max=N journal=N total=N degraded=N]
 //	    [verdicts witnesses=N quorum=N controls=N patience=2s restart=0s most=1m probe=1s engine=4s grows]
-//	join|update NAME [inc=N addr=IP:PORT|none tags=(k=v, ...)]
+//	join|update NAME [inc=N addr=IP:PORT|none tags=(k=v, ...)] [removes]
 //	accuse NAME inc=N by=NAME [via=inbound|outbound]
 //	testify NAME inc=N by=NAME[,NAME...] [hearer=NAME] [age=D] [refused[=(NAME, ...)]] [accepted=NAME] [for=ASKER]
 //	probed NAME inc=N [last] [early] [answered] [refused] [controls=ANSWERED/ASKED]
@@ -43,13 +43,16 @@ var epoch = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 //	run +D [probes=silent|answered|refused|deaf|postponed]
 //	    [roll=none|silent|stalled|present upto=N [unmarked=N] [differs] [late]]
 //	covers: whether the round replaces the isolation check; replaces: whether it replaces accusations
-//	inherit names=(NAME, ...) [stopped=(NAME, ...)] [saved|routine]; await names=(NAME, ...) [new=(NAME, ...)]
+//	inherit names=(NAME, ...) [stopped=(NAME, ...)] [saved|routine] [removals=(NAME:EPOCH:STEP, ...)] [removes]
+//	await names=(NAME, ...) [new=(NAME, ...)]
+//	removals list=(NAME:EPOCH:STEP, ...) [saved]; saved list=(NAME:EPOCH:STEP, ...) by=(NAME, ...)
+//	lacks names=(NAME, ...); knows NAME: whether it takes part in removals, and whether all do; slow yes|no
 //	expected NAME [not]; confirm names=(NAME, ...); readmission [names=(ABSENT, ...) unaware=(NAME, ...)]
 //	majority: whether this side may act, the stable view, and whether the core has asked for a save since the last time
 //	health score=N
 //	tick [+D]
 //	view, journal [NAME], records, wake, ignored, tally
-//	members N [inc=N] [rolls]: n1 to nN join, and a minute passes
+//	members N [inc=N] [rolls] [removes]: n1 to nN join, and a minute passes
 //	witnesses NAME inc=N: who would be chosen, and who might be by another view
 //	case NAME: the evidence against it, and its timeout
 //	each FROM TO COMMAND[; COMMAND...]: in a block, repeats the commands with $ as the counter, and counts effects
@@ -164,6 +167,13 @@ func (p *player) play(t *testing.T, cmd string, list []datadriven.CmdArg) string
 		names, _ := a.take("names")
 		a.done()
 		return fmt.Sprintln("confirmed", p.core.MajorityWith(names))
+	case "lacks":
+		lacks := p.core.Lacks(a.hashes("names"))
+		a.done()
+		return fmt.Sprintln("lacks", lacks)
+	case "knows":
+		a.done()
+		return fmt.Sprintln("knows", p.core.KnowsRemovals(a.name), "all", p.core.AllKnowRemovals())
 	case "hearsay":
 		a.done()
 		return fmt.Sprintln(slices.Sorted(maps.Keys(p.core.Hearsay())))
@@ -222,9 +232,9 @@ func (p *player) joinAll(a *arguments) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	inc, rolls := a.inc(), a.flag("rolls")
+	inc, rolls, removes := a.inc(), a.flag("rolls"), a.flag("removes")
 	for i := range n {
-		p.core.Step(p.now, Joined{Name: fmt.Sprint("n", i+1), Incarnation: inc, Rolls: rolls,
+		p.core.Step(p.now, Joined{Name: fmt.Sprint("n", i+1), Incarnation: inc, Rolls: rolls, KnowsRemovals: removes,
 			Addr: netip.MustParseAddrPort(fmt.Sprintf("10.0.%d.%d:7946", (i+1)/256, (i+1)%256))})
 	}
 	p.now = p.now.Add(time.Minute)
@@ -365,9 +375,11 @@ func (a *arguments) input(cmd string, now time.Time) Input {
 	a.t.Helper()
 	switch cmd {
 	case "join":
-		return Joined{Name: a.name, Addr: a.addr("addr"), Tags: a.tags(), Incarnation: a.inc(), Life: uint32(a.number("life"))}
+		return Joined{Name: a.name, Addr: a.addr("addr"), Tags: a.tags(), Incarnation: a.inc(), Life: uint32(a.number("life")),
+			KnowsRemovals: a.flag("removes")}
 	case "update":
-		return Updated{Name: a.name, Addr: a.addr("addr"), Tags: a.tags(), Incarnation: a.inc(), Life: uint32(a.number("life"))}
+		return Updated{Name: a.name, Addr: a.addr("addr"), Tags: a.tags(), Incarnation: a.inc(), Life: uint32(a.number("life")),
+			KnowsRemovals: a.flag("removes")}
 	case "accuse":
 		var via Source
 		if err := via.UnmarshalText([]byte(a.text("via", "inbound"))); err != nil {
@@ -462,13 +474,21 @@ func (a *arguments) input(cmd string, now time.Time) Input {
 		return Verified{Subject: a.name, Answered: a.flag("answered"), Postponed: a.flag("postponed")}
 	case "inherit":
 		stopped, _ := a.take("stopped")
-		return Inherited{Stable: a.hashes("names"), Stopped: stopped, Saved: a.flag("saved"), Routine: a.flag("routine")}
+		return Inherited{Stable: a.hashes("names"), Stopped: stopped, Saved: a.flag("saved"), Routine: a.flag("routine"),
+			Removals: a.removals("removals"), AllKnowRemovals: a.flag("removes")}
+	case "removals":
+		return Removals{List: a.removals("list"), Saved: a.flag("saved")}
+	case "saved":
+		by, _ := a.take("by")
+		return ProposalSaved{Removals: a.removals("list"), By: by}
 	case "await":
 		return a.awaited()
 	case "expected":
 		return Expected{Name: a.name, Back: !a.flag("not")}
 	case "congested":
 		return Congested{a.name == "yes"}
+	case "slow":
+		return Slow{a.name == "yes"}
 	case "reached":
 		return Reached{a.name}
 	case "health":
@@ -569,6 +589,9 @@ func formatEffects(effects []Effect) string {
 			continue
 		case Restore:
 			fmt.Fprintf(&out, "restore %s\n", e.Subject)
+			continue
+		case Proposal:
+			fmt.Fprintln(&out, "propose", formatRemovals(e.Removals))
 			continue
 		case Save:
 			out.WriteString("save\n")

@@ -20,7 +20,8 @@ const (
 	pkg = "membership"
 	// ruleFiles turn evidence into timeouts, probes and verdicts, and count the majority.
 	ruleFiles = "mass mass_absence outdated probe quorum verdict verdict_timeout " +
-		"majority majority_count majority_isolation majority_readmission"
+		"majority majority_admission majority_condition majority_count majority_epochs majority_inherit " +
+		"majority_isolation majority_readmission majority_removal"
 	selector = `package membership
 import ("os"; "strconv")
 var droppedTerm, _ = strconv.Atoi(os.Getenv("DROPPED_TERM"))`

@@ -12,8 +12,8 @@ import (
 )
 
 // Gossip does not carry the stable view; only state exchanges do. Without them, a node that is outvoted would miss the
-// admissions of the majority, and could take its old view's majority for the cluster's. A newcomer that has joined
-// through another newcomer would not learn that it is on the smaller side.
+// admissions and removals of the majority, and could take its old view's majority for the cluster's. A newcomer that has
+// joined through another newcomer would not learn that it is on the smaller side.
 
 const (
 	// viewPeers is how many members a node exchanges its view with at a time.
@@ -22,8 +22,8 @@ const (
 	firstViewPause, lastViewPause = 3, 96
 )
 
-// followMajority starts shareView if this node is outvoted. It does not block.
-func (j *Joiner) followMajority() {
+// FollowMajority starts shareView if this node is outvoted. It does not block.
+func (j *Joiner) FollowMajority() {
 	j.viewChanges.Add(1)
 	if j.sharing.CompareAndSwap(false, true) {
 		j.detector.Go(j.shareView)
@@ -67,24 +67,21 @@ func (j *Joiner) shareView(ctx context.Context) {
 }
 
 func (j *Joiner) outvoted() (outvoted bool) {
-	j.detector.Read(func(c *membership.Core) { outvoted = c.Outvoted() })
+	j.detector.Read(func(c *membership.Core) { _, outvoted = c.ViewPeers() })
 	return outvoted
 }
 
-// viewSeekers returns the alive newcomers in random order, or all alive members if this node is one.
-func (j *Joiner) viewSeekers() []membership.Member {
-	var newcomers []string // sorted
-	j.detector.Read(func(c *membership.Core) { newcomers = c.Newcomers() })
-	isNew := func(name string) bool {
-		_, found := slices.BinarySearch(newcomers, name)
-		return found
+// viewSeekers returns the core's ViewPeers in random order.
+func (j *Joiner) viewSeekers() (peers []membership.Member) {
+	var names []string
+	j.detector.Read(func(c *membership.Core) { names, _ = c.ViewPeers() })
+	view := j.detector.View()
+	for _, name := range random.Shuffled(names) {
+		if m, listed := view.Member(name); listed {
+			peers = append(peers, m)
+		}
 	}
-	if len(newcomers) == 0 {
-		return nil
-	}
-	return random.Shuffled(slices.DeleteFunc(j.detector.Others(), func(m membership.Member) bool {
-		return m.State != membership.Alive || (!isNew(m.Name) && !isNew(j.cfg.Name))
-	}))
+	return peers
 }
 
 // latestArrivals returns the members that have just become alive, latest first. They have come from another side.

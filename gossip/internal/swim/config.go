@@ -74,6 +74,8 @@ type Hooks struct {
 	OnRoute func()
 	// OnSave is called for each membership.Save, under the same rules.
 	OnSave func()
+	// OnProposal is called for each membership.Proposal, under the same rules. Identity.KnowsRemovals requires it.
+	OnProposal func(membership.Proposal)
 	// OnProbe gets the outcome of each routine direct ping to a member that is not suspected.
 	OnProbe func(member string, rtt time.Duration, answered bool)
 	// Excluded reports whether the owner keeps a former member out. Healing then neither contacts it nor answers its
@@ -103,6 +105,8 @@ type Identity struct {
 	Agent bool   // the member understands the detector's messages
 	Watch bool   // its transport accepts a connection that stays open (transport.Transport.Watch)
 	Rolls bool   // it takes part in the rounds of a mass failure, so it needs no gossip about each member
+
+	KnowsRemovals bool // as in membership.Joined
 }
 
 // Seeds interprets seed addresses for healing.

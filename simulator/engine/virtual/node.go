@@ -92,6 +92,7 @@ func (n *node) start(ctx context.Context) error {
 		_ = g.Close()
 		return fmt.Errorf("start %s: %w", n.name(), err)
 	}
+	g.SaveCheckpoints(func(context.Context) error { return nil }) // save takes the checkpoint when this life ends
 	joining, cancel := context.WithCancel(ctx)
 	n.mu.Lock()
 	n.begin(g, endpoint, cancel)

@@ -35,7 +35,8 @@ const glossaryTopic = `Membership
                  a probe of all members by a node that gets few answers
   condition      a node's opinion of itself: connected, degraded (slow), in a
                  minority, or isolated
-  stable view    the members that have been alive for 30 s and have not left
+  stable view    the members that have been alive for 30 s, and have not left
+                 or been removed after a failure
   majority       most of the last stable view; unrelated to the majority of
                  the voters, which leader election needs
   budget         the bound on the packets and sockets of a node's detector

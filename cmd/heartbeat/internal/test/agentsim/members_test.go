@@ -59,6 +59,7 @@ func (members) attach(context.Context, *process) {}
 
 func (w members) observe() {
 	w.notePaths()
+	w.noteRemovable()
 	w.noteSettled()
 	for _, p := range w.running() {
 		w.noteStrangers(p)
@@ -234,7 +235,7 @@ func (w members) checkCondition(p *process) {
 		switch {
 		case w.now()-w.lastReached[h.index][other.index] <= limit: // each loss takes time to notice
 			reached++
-		case other.index < w.Hosts && !other.hasLeft:
+		case other.mustCount():
 			lost++
 		}
 	}

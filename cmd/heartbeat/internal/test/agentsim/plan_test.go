@@ -62,7 +62,7 @@ var (
 	networkFaults = strings.Fields("isolate split cut oneway reject loss delay narrow noudp notcp")
 	allFaults     = append(strings.Fields("kill restart reboot power pause sleep slow cpu full slowdisk move wipe lose "+
 		"retire join rotate voters rolling-restart rolling-replace shutdown missed flap upgrade rolling-upgrade "+
-		"return-apart straggler full-stop pause-kill bare-boot"), networkFaults...)
+		"return-apart shift straggler full-stop pause-kill bare-boot"), networkFaults...)
 	// silencing are the kinds for which the guarantees state the time of a verdict, or that there is none.
 	silencing = strings.Fields("kill restart power pause sleep isolate split lose retire")
 )
@@ -83,7 +83,7 @@ type planner struct {
 	joined   int
 	diskLost bool // most guarantees allow for only one
 
-	missedUntil, flapsUntil float64 // see missFailure and flap
+	missedUntil, flapsUntil, shiftsUntil float64 // see missFailure, flap and shiftSplit
 }
 
 // newPlan draws a cluster, and faults of the given kinds. Consecutive seeds take turns in the style of their plans, so
@@ -332,6 +332,9 @@ func (p *planner) draw(kind string, at float64, hosts []int) {
 	case "return-apart":
 		p.returnApart(at, hosts[:2+p.IntN(p.Hosts-2)])
 		return
+	case "shift":
+		p.shiftSplit(at, hosts)
+		return
 	case "full-stop":
 		p.stopAll(at, hosts)
 		return
@@ -396,6 +399,29 @@ func (p *planner) returnApart(at float64, hosts []int) {
 		p.add(fault{Kind: kind, At: stop, For: cut - stop + p.between(.1, 5), Hosts: []int{h}})
 	}
 	p.add(fault{Kind: "split", At: cut, For: p.between(60, 100), Hosts: hosts})
+}
+
+// shiftSplit moves hosts between the sides of a split without healing it, often just when the majority removes the
+// others. Hosts may join or be replaced meanwhile.
+func (p *planner) shiftSplit(at float64, hosts []int) {
+	if at < p.shiftsUntil {
+		return
+	}
+	side := slices.Clone(hosts[:p.Hosts/2])
+	for range 2 + p.IntN(3) {
+		length := math.Round(100*oneOf(p.Rand, p.between(33, 45), p.between(33, 45), p.between(10, 100))*p.slowness()) / 100
+		p.add(fault{Kind: "split", At: at, For: length, Hosts: slices.Clone(side)})
+		if kind := oneOf(p.Rand, "join", "lose", "power", ""); slices.Contains(p.kinds, kind) {
+			p.draw(kind, at+p.between(0, length), p.Perm(p.Hosts))
+		}
+		at += length
+		if moved := oneOf(p.Rand, hosts...); !slices.Contains(side, moved) {
+			side = append(side, moved)
+		} else if len(side) > 1 {
+			side = slices.DeleteFunc(side, func(h int) bool { return h == moved })
+		}
+	}
+	p.shiftsUntil = at
 }
 
 // stopAll stops all agents, at once or in quick succession. Some of them stay down for long, or return beyond a

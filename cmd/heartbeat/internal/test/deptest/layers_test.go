@@ -21,6 +21,7 @@ func TestCapabilitiesAndSwimStayApart(t *testing.T) {
 		"boards":    {[]string{"base"}, "gossiped state does not know what it carries"},
 		"incident":  {[]string{"base"}, "incidents follow from observations alone, and several capabilities show them"},
 		"joining":   {[]string{"base", "boards", "component", "seeds", "swim"}, "a node joins without any capability"},
+		"majority":  {[]string{"base", "boards", "component", "swim"}, "the majority is confirmed without any capability"},
 		"component": {[]string{"base", "boards"}, "the interface depends on neither of its sides"},
 	}
 	capability := layer{[]string{"base", "boards", "component", "incident"}, "a capability reaches the node only through its Host"}
