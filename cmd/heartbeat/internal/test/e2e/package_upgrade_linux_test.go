@@ -30,9 +30,14 @@ func TestPackagesUpgradeUnderLoad(t *testing.T) {
 		shell(t, oldPackages, "cp *.deb "+filepath.Join(h.disk, "root"))
 	}
 	for _, block := range regexp.MustCompile("(?ms)^<!-- on ([^\n]*) -->\n```sh\n(.*?)^```$").FindAllSubmatch(tutorial, -1) {
+		script := string(block[2])
+		const sshToFirst, readKey = "ssh root@10.0.0.1 ", "cat /var/lib/heartbeat/keyring.json"
+		if strings.Contains(script, sshToFirst+readKey) { // the hosts have no SSH
+			script = strings.ReplaceAll(script, sshToFirst+readKey, "echo '"+hosts[0].sh(readKey)+"'")
+		}
 		for _, h := range hosts {
 			if strings.Contains(string(block[1]), h.name) {
-				h.sh("set -e; cd /root; " + string(block[2]))
+				h.sh("set -e; cd /root; " + script)
 			}
 		}
 	}
