@@ -84,7 +84,8 @@ func (c *Core) mergeRemovals(list []Removal, confirmedAs RemovalStep) {
 			e.Step = confirmedAs
 		}
 		known := c.removals.latest[e.Member]
-		if e.Step < RemovalProposed || e.Step > RemovalOver || (known.Step != 0 && compareRemovals(e, known.Removal) <= 0) {
+		known.Member = e.Member
+		if e.Step < RemovalProposed || e.Step > RemovalOver || compareRemovals(e, known.Removal) <= 0 {
 			continue
 		}
 		known.Removal = e
@@ -146,6 +147,15 @@ func (c *Core) isRemoved(member uint32) bool {
 }
 
 func (c *Core) isRemovedName(name string) bool { return c.isRemoved(StableHash(name)) }
+
+// inheritNominee follows a peer's view that names the member. A peer that knows of its removal does that only for a
+// nominee: the member has returned since, and some node may count it again.
+func (c *Core) inheritNominee(r *row, known []Removal) {
+	if r.fact.state == Failed && slices.Contains(known, c.removals.latest[uint32(r.hash)].Removal) {
+		r.nominee = !r.stable
+		c.touch(r)
+	}
+}
 
 // endRemoval precedes the admission of a member that was removed. It costs O(1), because hundreds return at once.
 func (c *Core) endRemoval(r *row) {

@@ -73,6 +73,16 @@ func supportOf(knowsRemovals bool) support {
 	return unsupported
 }
 
+// noteSupport takes another node's word, or that of the last run, for members that this node has not seen running.
+func (c *Core) noteSupport(members map[uint32]bool) {
+	for _, r := range c.table.rows {
+		if r.support == supportUnknown && members[uint32(r.hash)] {
+			r.support = supported
+			c.touch(r)
+		}
+	}
+}
+
 // KnowsRemovals reports whether the member takes part in removals.
 func (c *Core) KnowsRemovals(name string) bool {
 	r := c.table.peek(name)
@@ -96,7 +106,6 @@ func (c *Core) removable(failedBy time.Duration) (rows []*row) {
 	if c.table.counts[Failed]*removalShare < c.heldCount() {
 		return nil
 	}
-	counts := func(r *row) bool { return r.stable && r.removal != RemovalProposed }
 	var failed []*row
 	for _, r := range c.table.rows {
 		mayCount := (r.stable || r.nominee) && r.removal != RemovalProposed
@@ -105,7 +114,7 @@ func (c *Core) removable(failedBy time.Duration) (rows []*row) {
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b *row) int { return cmp.Compare(a.fact.since, b.fact.since) })
-	view := c.sideAmong(counts, counts)
+	view := c.side(isStable) // without the members whose removal is proposed
 	for _, r := range failed {
 		permanent := !ephemeral(r.fact.tags)
 		switch {
