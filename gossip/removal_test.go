@@ -131,6 +131,17 @@ var removals = []restartCase{
 		r.crash(2)
 		r.wantDeciding()
 	}},
+	{"members that return beside full disks count at once", 7, settled, func(r *restarts) {
+		for _, n := range r.all[1:] {
+			n.SaveCheckpoints(func(context.Context) error { return errors.New("no space left on device") })
+		}
+		r.cut(1, 2, 3)
+		time.Sleep(removed)
+		r.net.Heal()
+		r.awaitDeciding(30*time.Second, 0, 1, 2, 3, 4, 5, 6)
+		r.crash(4, 5, 6)
+		r.wantDeciding(0, 1, 2, 3)
+	}},
 	{"a full disk on the first host does not prevent it", 5, settled, func(r *restarts) {
 		r.all[0].SaveCheckpoints(func(context.Context) error { return errors.New("no space left on device") })
 		r.crash(4)

@@ -16,10 +16,11 @@ import (
 //     majority of the former view now includes a node that knows of the proposal, and tells the others.
 //  3. If the member returns, it is admitted like any newcomer.
 //
-// A proposal is completed even if the member has returned, because no node can rule out that it has been confirmed.
+// A proposal is completed even if the member has returned, because no node can rule out that it has been confirmed. So a
+// node first checks that a majority answers and can save. Otherwise, full disks would keep members from counting.
 
-// Proposal asks the owner to have the alive members save these removals, and to report that with [ProposalSaved].
-// Confirmed removals are announced in the same way.
+// Proposal asks the owner to have this node and the alive members save these removals, and to report that with
+// [ProposalSaved]. Confirmed removals are announced in the same way. Without removals, it tests that they can save.
 type Proposal struct{ Removals []Removal }
 
 func (Proposal) effect() {}
@@ -35,16 +36,22 @@ func (in ProposalSaved) input(c *Core) {
 	if !c.MajorityWith(in.By) {
 		return
 	}
-	var confirmed []Removal
+	var next []Removal
 	for _, e := range in.Removals {
 		if e.Step == RemovalProposed && c.removals.latest[e.Member].Removal == e {
 			e.Step = RemovalConfirmed
-			confirmed = append(confirmed, e)
+			next = append(next, e)
 		}
 	}
-	if len(confirmed) > 0 {
-		c.mergeRemovals(confirmed, RemovalConfirmed)
-		c.effects = append(c.effects, Proposal{confirmed})
+	c.mergeRemovals(next, RemovalConfirmed)
+	if c.AllKnowRemovals() {
+		for _, r := range c.removable(c.now - c.cfg.StableAfter) {
+			next = append(next, Removal{Member: uint32(r.hash), Epoch: c.removals.epoch + 1, Step: RemovalProposed})
+		}
+	}
+	if len(next) > 0 {
+		c.mergeRemovals(next, RemovalConfirmed)
+		c.effects = append(c.effects, Proposal{next})
 	}
 }
 
@@ -179,20 +186,17 @@ func (c *Core) removalReady() time.Duration {
 	return ready
 }
 
-// proposeRemovals handles the timer. It includes the proposals of other nodes that have not been completed.
+// proposeRemovals handles the timer. It repeats the proposals that have not been completed, and [ProposalSaved] adds new
+// ones.
 func (c *Core) proposeRemovals() {
-	var fresh []Removal
-	for _, r := range c.removable(c.now - c.cfg.StableAfter) {
-		fresh = append(fresh, Removal{Member: uint32(r.hash), Epoch: c.removals.epoch + 1, Step: RemovalProposed})
-	}
-	c.mergeRemovals(fresh, RemovalProposed)
 	c.removals.due = never
 	c.removals.notBefore = c.now + c.removalTurn()
-	proposed := slices.DeleteFunc(c.Removals(), func(e Removal) bool { return e.Step != RemovalProposed })
-	if len(proposed) > 0 {
-		c.removals.notBefore += time.Duration(c.table.counts[Alive]) * c.removalTurn() // if it fails, all others try first
-		c.effects = append(c.effects, Proposal{proposed})
+	if c.removals.proposed == 0 && len(c.removable(c.now-c.cfg.StableAfter)) == 0 {
+		return
 	}
+	c.removals.notBefore += time.Duration(c.table.counts[Alive]) * c.removalTurn() // if it fails, all others try first
+	proposed := slices.DeleteFunc(c.Removals(), func(e Removal) bool { return e.Step != RemovalProposed })
+	c.effects = append(c.effects, Proposal{proposed})
 }
 
 // mayHaveMissedRemoval reports whether an outvoted node may count members that the rest of its side no longer does.

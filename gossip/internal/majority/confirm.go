@@ -59,7 +59,7 @@ func (p *Poller) poll(members []membership.Member) []string {
 	var acked []string
 	var probes sync.WaitGroup
 	probes.Go(func() { acked = p.probe(probed) })
-	answered := p.ask(p.detector.Context(), asked, nil, p.timeout(asked...))
+	answered := p.ask(p.detector.Context(), asked, message{}, p.timeout(asked...))
 	probes.Wait()
 	return append(answered, acked...)
 }

@@ -36,6 +36,7 @@ type message struct {
 	RemovalSum uint32 `codec:"s,omitempty"` // of the requester's removals
 	ViewSum    uint32 `codec:"w,omitempty"` // of its view, if it has been out of touch
 	Overdue    bool   `codec:"o,omitempty"` // see query.Round
+	Save       bool   `codec:"p,omitempty"` // the request is a proposal
 	Unsaved    bool   `codec:"u,omitempty"` // the member could not save the removals
 }
 
@@ -71,16 +72,15 @@ func (p *Poller) Propose(proposal membership.Proposal) {
 			return
 		}
 		alive := p.aliveOthers()
-		saved := p.ask(ctx, alive, proposal.Removals, saveProbes*p.timeout(alive...))
+		request := message{Save: true, Removals: string(membership.EncodeRemovals(proposal.Removals))}
+		saved := p.ask(ctx, alive, request, saveProbes*p.timeout(alive...))
 		p.detector.Tell(membership.ProposalSaved{Removals: proposal.Removals, By: saved})
 	})
 }
 
-// ask returns the members that have answered, and have saved the removals if there are any.
-func (p *Poller) ask(ctx context.Context, members []membership.Member, removals []membership.Removal,
-	timeout time.Duration,
+// ask returns the members that have answered, and have saved if the request asks for that.
+func (p *Poller) ask(ctx context.Context, members []membership.Member, request message, timeout time.Duration,
 ) (answered []string) {
-	request := message{Removals: string(membership.EncodeRemovals(removals))}
 	p.detector.Read(func(c *membership.Core) {
 		request.RemovalSum = removalSum(c.Removals())
 		if c.OutOfTouch() {
@@ -139,7 +139,7 @@ func (p *Poller) receive(from string, body []byte) {
 
 func (p *Poller) answer(ctx context.Context, to string, request message) {
 	response := message{ID: request.ID, Response: true}
-	if request.Removals != "" {
+	if request.Save {
 		p.detector.Tell(membership.Removals{List: membership.DecodeRemovals([]byte(request.Removals))})
 		p.detector.Drain()
 		response.Unsaved = p.save(ctx) != nil
