@@ -26,7 +26,8 @@ func (t *tuner) measureOn(ctx context.Context, set []string, seeds []uint64, x e
 		return nil, err
 	}
 	own, p := medianTime(runs, "host_detection"), &result.TunePoint{}
-	if own.Never() || x.Killed {
+	x.DeadHost = own.Never()
+	if x != (extra{}) {
 		if p, err = t.time(ctx, set, x); err != nil {
 			return nil, err
 		}
@@ -60,7 +61,11 @@ func (t *tuner) time(ctx context.Context, set []string, x extra) (*result.TunePo
 	}
 	x.Wait = (10*cfg.ProbeInterval + 2*longest).Round(time.Second) + time.Second
 	x.Settled = true
-	runs, err := t.runWhole(ctx, trial{set: set, extra: x}, t.seeds[:measuringSeeds])
+	seeds := t.seeds[:measuringSeeds]
+	if !x.DeadHost { // candidates are not ranked by the other times, so half the runs will do
+		seeds = seeds[:measuringSeeds/2]
+	}
+	runs, err := t.runWhole(ctx, trial{set: set, extra: x}, seeds)
 	if err != nil {
 		return nil, err
 	}
