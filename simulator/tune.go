@@ -93,6 +93,8 @@ type tuner struct {
 	// seeds are the scenario's, and more if it has fewer than measuringSeeds. nextSeed is where fresh ones continue.
 	seeds    []uint64
 	nextSeed uint64
+	// hardSeeds are those that have raised a timeout.
+	hardSeeds []uint64
 	// answer is kept up to date, because the search can be interrupted at any time.
 	answer result.TunedArm
 
@@ -250,6 +252,12 @@ func clearlyFaster(a, b *result.TunePoint) bool {
 // keepIfSafe makes the current settings the answer if they pass the same rules as the advice.
 func (t *tuner) keepIfSafe(ctx context.Context) error {
 	t.stage = "checking the current settings"
+	// A rare flaw that the search has seen must not be forgotten because fresh seeds lack it.
+	for _, stretched := range []bool{true, false} {
+		if f, err := t.firstFlaw(ctx, trial{stretched: stretched}, t.hardSeeds); f != nil || err != nil {
+			return err
+		}
+	}
 	fresh := t.freshSeeds(t.opts.FreshSeeds)
 	for _, seeds := range [][]uint64{t.seeds, fresh} {
 		if f, err := t.verify(ctx, nil, seeds); f != nil || err != nil {

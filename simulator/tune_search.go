@@ -128,6 +128,9 @@ func (t *tuner) raise(ctx context.Context, c *candidate, setting *timeout, f *fl
 		return false, nil
 	}
 	setting.rung, setting.limitedBy = passing, limit
+	if !slices.Contains(t.hardSeeds, f.seed) {
+		t.hardSeeds = append(t.hardSeeds, f.seed)
+	}
 	return true, nil
 }
 

@@ -148,3 +148,19 @@ func TestInterruptedTuneHasItsBestSettings(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 }
+
+func TestSettingsThatFailedInTheSearchAreNotKept(t *testing.T) {
+	e := threeNodes(t, frozenFor("8s")+"brief_outage: 8s")
+	search, err := newTuner(e, AsItIs(), TuneOptions{Options: Options{T: t}.withEngine()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	search.seeds = search.seeds[:1]
+	if err := search.fit(t.Context(), search.space.bases(1)[0]); err != nil {
+		t.Fatal(err)
+	}
+	search.seeds = nil // no other run shows the flaw
+	if err := search.keepIfSafe(t.Context()); err != nil || search.answer.Outcome == result.TuneKeep {
+		t.Errorf("%+v (%v)", search.answer, err)
+	}
+}
