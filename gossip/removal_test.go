@@ -132,8 +132,14 @@ var removals = []restartCase{
 		r.wantDeciding()
 	}},
 	{"members that return beside full disks count at once", 7, settled, func(r *restarts) {
+		fullAt := time.Now().Add(time.Second) // after the last save that succeeds
 		for _, n := range r.all[1:] {
-			n.SaveCheckpoints(func(context.Context) error { return errors.New("no space left on device") })
+			n.SaveCheckpoints(func(context.Context) error {
+				if time.Now().Before(fullAt) {
+					return nil
+				}
+				return errors.New("no space left on device")
+			})
 		}
 		r.cut(1, 2, 3)
 		time.Sleep(removed)
@@ -152,6 +158,31 @@ var removals = []restartCase{
 		time.Sleep(30 * time.Second)
 		r.crash(2)
 		r.wantDeciding(0, 1)
+	}},
+	{"slow disks do not prevent it", 5, settled, func(r *restarts) {
+		for _, n := range r.all {
+			n.SaveCheckpoints(func(context.Context) error {
+				time.Sleep(2 * time.Second)
+				return nil
+			})
+		}
+		r.crash(3, 4)
+		time.Sleep(removed + 10*time.Second)
+		r.crash(2)
+		r.wantDeciding(0, 1)
+	}},
+	{"members with hung disks still confirm the majority", 5, settled, func(r *restarts) {
+		for _, n := range r.all[1:3] {
+			n.SaveCheckpoints(func(ctx context.Context) error {
+				<-ctx.Done()
+				return ctx.Err()
+			})
+		}
+		r.crash(3, 4)
+		time.Sleep(15 * time.Minute) // requests to save pile up
+		if m := r.all[0].ConfirmMajority(); !m.MayAct() {
+			r.t.Errorf("three of five have no majority: %+v", m)
+		}
 	}},
 	{"nothing is removed beside a member that knows of no removals", 4, settled, func(r *restarts) {
 		r.edit = func(c *gossip.Config) { c.Detector = gossip.DetectorMemberlist }

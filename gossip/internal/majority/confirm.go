@@ -59,7 +59,7 @@ func (p *Poller) poll(members []membership.Member) []string {
 	var acked []string
 	var probes sync.WaitGroup
 	probes.Go(func() { acked = p.probe(probed) })
-	answered := p.ask(p.detector.Context(), asked, message{}, p.timeout(asked...))
+	answered := p.ask(p.detector.Context(), asked, message{}, p.requestTimeout(asked))
 	probes.Wait()
 	return append(answered, acked...)
 }
@@ -92,6 +92,15 @@ func (p *Poller) timeout(members ...membership.Member) time.Duration {
 		longest = max(longest, rtt*3/2)
 	}
 	return p.detector.LocalHealth().Timeout(longest)
+}
+
+// requestTimeout allows for paths without UDP. A probe needs one connection there, but a request and its response need
+// one each.
+func (p *Poller) requestTimeout(members []membership.Member) time.Duration {
+	if slices.ContainsFunc(members, func(m membership.Member) bool { return p.detector.NeedsTCP(m.Name) }) {
+		return 2 * p.timeout(members...)
+	}
+	return p.timeout(members...)
 }
 
 // aliveOthers returns the other alive members in random order.

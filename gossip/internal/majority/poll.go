@@ -10,6 +10,7 @@ import (
 	"context"
 	"hash/crc32"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"heartbeat/gossip/internal/base/pack"
@@ -21,7 +22,7 @@ import (
 
 const (
 	topic = 17
-	// maxAnswering bounds the requests in progress, which may wait for a hung disk. The requester repeats a dropped one.
+	// maxAnswering bounds the requests of each kind in progress. The requester repeats a dropped one.
 	maxAnswering = 256
 )
 
@@ -40,22 +41,29 @@ type message struct {
 	Unsaved    bool   `codec:"u,omitempty"` // the member could not save the removals
 }
 
+// SaveFunc returns nil once the core's present removals would survive a crash. With rewrite, it writes them even if they
+// are saved already, which tests the disk.
+type SaveFunc func(ctx context.Context, rewrite bool) error
+
 // Poller is one node's part. It is safe for concurrent use.
 type Poller struct {
 	host          component.Host
 	detector      *swim.Detector
 	probeInterval time.Duration
-	save          func(context.Context) error // returns nil once the core's present removals would survive a crash
+	save          SaveFunc
+	lastTest      atomic.Uint64 // the ID of the latest request to test the disk, whose repetitions share its write
 
-	queries   query.Client[message]
-	answering chan struct{} // has a value for each request in progress
+	queries query.Client[message]
+	// These have a value for each request in progress. Proposals may wait for a hung disk, and must not crowd out others.
+	answering, saving chan struct{}
 }
 
 // New returns the Poller of a node.
-func New(h component.Host, d *swim.Detector, probeInterval time.Duration, save func(context.Context) error) *Poller {
+func New(h component.Host, d *swim.Detector, probeInterval time.Duration, save SaveFunc) *Poller {
 	return &Poller{
 		host: h, detector: d, probeInterval: probeInterval, save: save,
-		queries: query.Client[message]{Host: h}, answering: make(chan struct{}, maxAnswering),
+		queries:   query.Client[message]{Host: h},
+		answering: make(chan struct{}, maxAnswering), saving: make(chan struct{}, maxAnswering),
 	}
 }
 
@@ -68,12 +76,12 @@ func (p *Poller) Component() component.Component {
 func (p *Poller) Propose(proposal membership.Proposal) {
 	const saveProbes = 3 // probe intervals; a member whose disk is slower than that does not count
 	p.host.Go(func(ctx context.Context) {
-		if p.save(ctx) != nil { // the next member takes its turn
+		if p.save(ctx, len(proposal.Removals) == 0) != nil { // the next member takes its turn
 			return
 		}
 		alive := p.aliveOthers()
 		request := message{Save: true, Removals: string(membership.EncodeRemovals(proposal.Removals))}
-		saved := p.ask(ctx, alive, request, saveProbes*p.timeout(alive...))
+		saved := p.ask(ctx, alive, request, saveProbes*p.requestTimeout(alive))
 		p.detector.Tell(membership.ProposalSaved{Removals: proposal.Removals, By: saved})
 	})
 }
@@ -127,10 +135,14 @@ func (p *Poller) receive(from string, body []byte) {
 		p.queries.Deliver(m.ID, from, m, len(body))
 		return
 	}
+	inProgress := p.answering
+	if m.Save {
+		inProgress = p.saving
+	}
 	select {
-	case p.answering <- struct{}{}:
+	case inProgress <- struct{}{}:
 		p.host.Go(func(ctx context.Context) { // if it cannot start, no later one can
-			defer func() { <-p.answering }()
+			defer func() { <-inProgress }()
 			p.answer(ctx, from, m)
 		})
 	default:
@@ -141,8 +153,11 @@ func (p *Poller) answer(ctx context.Context, to string, request message) {
 	response := message{ID: request.ID, Response: true}
 	if request.Save {
 		p.detector.Tell(membership.Removals{List: membership.DecodeRemovals([]byte(request.Removals))})
-		p.detector.Drain()
-		response.Unsaved = p.save(ctx) != nil
+		earlierTest := request.ID
+		if request.Removals == "" {
+			earlierTest = p.lastTest.Swap(request.ID)
+		}
+		response.Unsaved = p.save(ctx, earlierTest != request.ID) != nil
 	}
 	p.detector.Read(func(c *membership.Core) {
 		viewDiffers := request.ViewSum != 0 && request.ViewSum != viewSum(c.Stable())
