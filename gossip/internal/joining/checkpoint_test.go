@@ -171,7 +171,7 @@ func TestRejoinPrefersTheLiving(t *testing.T) {
 
 // A field that is no longer read is missing when the content is saved again.
 func TestCheckpointsOfReleases(t *testing.T) {
-	for _, release := range strings.Fields("0.4.0 0.6.0 0.6.0/pruned 0.7.0 0.8.0 0.9.0 0.10.0 0.13.0 next") {
+	for _, release := range strings.Fields("0.4.0 0.6.0 0.6.0/pruned 0.7.0 0.8.0 0.9.0 0.10.0 0.13.0 next next/removals") {
 		data, err := os.ReadFile(oldSamples + release + "/members.snapshot")
 		if err != nil {
 			t.Fatal(err)

@@ -51,6 +51,20 @@ stop 0
 stop 1
 cp "$work/hooks/replace.hook" "$work/n1/members.snapshot" .
 
+# The majority has removed n4, and has admitted it again after its return. Then it has removed n5.
+rm -r "$work"/n[1-5]
+agent 1
+for n in 2 3 4 5; do agent $n --join 127.0.0.1:7946; done
+sleep 40
+kill -KILL "${pid[4]}"
+sleep 45
+agent 4 --join 127.0.0.1:7946
+kill -KILL "${pid[5]}"
+sleep 45
+mkdir -p removals
+cp "$work/n1/members.snapshot" removals
+for n in 1 2 3 4; do stop $n; done
+
 # A container of the Compose project "tools" makes a partition, which its helpers carry as a label.
 for side in a b; do docker run --detach --name "$box-$side" "$image" agent; done
 docker run --name "$box-cut" --user 0 --network none --volume /var/run/docker.sock:/var/run/docker.sock \
