@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -233,11 +234,12 @@ func (a *agent) whyNotReady() string {
 	if more := len(failed) - len(shown); more > 0 {
 		text += fmt.Sprintf("; %d more are in the log", more)
 	}
-	if advice := adviceOn(join.Reason); advice != "" {
-		text += "; " + advice
-	}
-	return text
+	return text + "; " + cmp.Or(adviceOn(join.Reason), outdatedSeedsAdvice)
 }
+
+// outdatedSeedsAdvice is needed because an invited host has its issuer as its only seed, which it may outlive.
+const outdatedSeedsAdvice = "if the seeds are no longer in this node's cluster, run `heartbeat join ADDRESS` with a " +
+	"member, or remove them from cluster.seeds if there is no other"
 
 // maxRefusalsShown bounds the line: a seed may have many addresses.
 const maxRefusalsShown = 5

@@ -102,7 +102,7 @@ func (o *operator) install(h *host, cluster int, args commandLine) {
 		discard(h.root())
 		*h.installation = installation{hostname: fmt.Sprint("n", h.index), machineID: o.newName("machine"), user: "alice"}
 	}
-	h.intent = intent{cluster: cluster, knows: map[*host]bool{}}
+	h.intent = intent{cluster: cluster, met: map[string]map[*host]bool{}}
 	h.first, h.args, h.absent = args, args, false
 	o.rewire()
 }
@@ -157,15 +157,9 @@ func (o *operator) named(indexes []int) (hosts []*host) {
 	return hosts
 }
 
-// loseState records that the agent's next start finds other state than its last one has left.
-func (h *host) loseState(knows map[*host]bool) {
-	h.discarded, h.knows = true, map[*host]bool{}
-	maps.Copy(h.knows, knows)
-}
-
 func switchUser(_ *operator, h *host, _ fault) {
 	h.user = map[string]string{"alice": "root", "root": "alice"}[h.user]
-	h.loseState(nil)
+	h.discarded = true
 }
 
 // rename changes the host name (0), or sets --name alone (1) or with --data-dir, as the manual says (2).
@@ -193,7 +187,8 @@ func rebuild(o *operator, h *host, _ fault) {
 	h.hook = hook{}
 	discard(h.root())
 	h.machineID, h.args = o.newName("machine"), h.first
-	h.loseState(nil)
+	h.discarded = true
+	clear(h.met)
 }
 
 // backup is a copy of a data directory.
@@ -203,7 +198,7 @@ type backup struct {
 }
 
 func backUp(o *operator, h *host, _ fault) {
-	h.backup = &backup{o.newName("backup"), h.resolved.DataDir, maps.Clone(h.knows)}
+	h.backup = &backup{o.newName("backup"), h.resolved.DataDir, maps.Clone(h.knows())}
 	copyFiles(h.backup.of, h.backup.path)
 }
 
@@ -213,7 +208,8 @@ func restore(_ *operator, h *host, f fault) {
 		discard(h.backup.of)
 	}
 	copyFiles(h.backup.path, h.backup.of)
-	h.loseState(h.backup.knows)
+	h.discarded = true
+	h.met[strings.TrimPrefix(h.backup.of, h.root())] = maps.Clone(h.backup.knows)
 }
 
 // clone adds the step's second host with a copy of the disk and the command line. The copy has another host name and
@@ -228,7 +224,10 @@ func (o *operator) clone(h *host, f fault) bool {
 	args.dataDir = strings.Replace(args.dataDir, h.root(), twin.root(), 1)
 	o.install(twin, h.cluster, args)
 	copyFiles(h.root(), twin.root())
-	twin.user, twin.knows = h.user, maps.Clone(h.knows)
+	twin.user = h.user
+	for dir, hosts := range h.met {
+		twin.met[dir] = maps.Clone(hosts)
+	}
 	if f.Amount >= 1 {
 		twin.machineID = h.machineID
 	}

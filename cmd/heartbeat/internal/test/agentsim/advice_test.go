@@ -49,7 +49,10 @@ func remedies() []remedy {
 			}
 		}),
 		when("`heartbeat join ADDRESS --invite CODE` on the host that lacks it", (*operator).shareKey),
+		when("run `heartbeat join ADDRESS` with a member, or remove them from cluster.seeds", (*operator).replaceSeed),
 		when("use `heartbeat join` to", func(o *operator, a advice, _ []string) { o.joinAgain(o.runner(a)) }),
+		when("run `heartbeat invite` there, and `heartbeat join ADDRESS --invite CODE` on this host",
+			func(o *operator, a advice, _ []string) { o.inviteAgain(o.runner(a)) }),
 		when("run `heartbeat invite` on a member", func(o *operator, a advice, _ []string) { o.startInvited(o.runner(a)) }),
 		when("run `heartbeat leave` while it is in that cluster", func(o *operator, a advice, _ []string) { o.move(a.on) }),
 		when(`remove it from cluster.seeds`, (*operator).removeSeed),
@@ -105,9 +108,7 @@ func (o *operator) startCluster(cluster int) {
 		}
 	}
 	if len(o.serving(cluster)) == 0 {
-		hosts[0].stop()
-		hosts[0].args.join, hosts[0].args.invite = "", ""
-		hosts[0].start()
+		hosts[0].restartWithoutSeed()
 	}
 }
 
@@ -164,7 +165,8 @@ func (o *operator) askWhy(a advice, _ []string) {
 
 func (o *operator) startSubject(a advice, _ []string) {
 	for _, h := range o.called(a, a.subjects()...) {
-		if h.agent == nil && h.exit == nil {
+		if h.agent == nil && h.exit == nil && !o.repaired[h] {
+			o.repaired[h] = true
 			h.start()
 		}
 	}
@@ -173,17 +175,21 @@ func (o *operator) startSubject(a advice, _ []string) {
 // checkPower starts no agent, so that the next advice must name that.
 func (o *operator) checkPower(a advice, _ []string) {
 	for _, h := range o.called(a, a.subjects()...) {
-		if !h.on {
+		if !h.on && !o.repaired[h] {
+			o.repaired[h] = true
 			h.powerOn()
 		}
 	}
 }
 
-// checkNetwork removes one rule from the firewall of each host that is named.
+// checkNetwork opens the firewall of each host that is named.
 func (o *operator) checkNetwork(a advice, _ []string) {
 	named := strings.FieldsFunc(a.text, func(r rune) bool { return strings.ContainsRune(" ,;:", r) })
 	for _, h := range o.called(a, slices.Concat(named, a.subjects(), []string{a.RunOn})...) {
-		o.unblock(h)
+		if h.firewall != nil && !o.repaired[h] {
+			o.repaired[h] = true
+			o.unblock(h)
+		}
 	}
 }
 
@@ -231,7 +237,7 @@ func (o *operator) shareKey(a advice, _ []string) {
 // inviteAgain is `heartbeat join --invite`.
 func (o *operator) inviteAgain(h *host) {
 	holder := o.keyHolder(h.cluster)
-	if holder == h {
+	if h.running() == nil || holder == h {
 		return
 	}
 	if args, ok := holder.invitation(1); ok {
@@ -242,7 +248,7 @@ func (o *operator) inviteAgain(h *host) {
 }
 
 func (o *operator) joinAgain(h *host) {
-	if holder := o.keyHolder(h.cluster); holder != nil && holder != h {
+	if holder := o.keyHolder(h.cluster); h.running() != nil && holder != h {
 		if _, err := h.command("join", holder.addr(gossipPort).String()); err != nil {
 			o.follow(advice{text: err.Error(), on: h})
 		}
@@ -265,8 +271,7 @@ func (o *operator) startInvited(h *host) {
 // move takes a host out of the wrong cluster.
 func (o *operator) move(h *host) {
 	if h.agent == nil {
-		h.args.join, h.args.invite = "", ""
-		h.start()
+		h.restartWithoutSeed()
 		sleep(healTime)
 	}
 	if h.running() != nil && o.keyHolder(h.cluster).agent.key() != h.agent.key() {
@@ -275,13 +280,30 @@ func (o *operator) move(h *host) {
 	}
 }
 
-// removeSeed restarts the agents, because a reload does not change a flag.
+// replaceSeed is for an agent that has not joined.
+func (o *operator) replaceSeed(a advice, _ []string) {
+	h := o.runner(a)
+	if seed := o.at(h.args.join); seed != nil && seed.cluster == h.cluster {
+		return
+	}
+	if o.keyHolder(h.cluster) == h {
+		h.restartWithoutSeed()
+	} else {
+		o.joinAgain(h)
+	}
+}
+
+// restartWithoutSeed is needed because a reload does not change a flag.
+func (h *host) restartWithoutSeed() {
+	h.stop()
+	h.args.join, h.args.invite = "", ""
+	h.start()
+}
+
 func (o *operator) removeSeed(a advice, _ []string) {
 	for _, h := range o.called(a, a.Nodes...) {
 		if seed := a.Args["address"]; h.args.join == seed && o.isOfOtherCluster(seed, h) {
-			h.stop()
-			h.args.join, h.args.invite = "", ""
-			h.start()
+			h.restartWithoutSeed()
 		}
 	}
 }

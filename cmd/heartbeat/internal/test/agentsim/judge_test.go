@@ -60,7 +60,9 @@ func (o *operator) review() bool {
 			o.followAdviceSafely()
 		}
 		o.routine, acted = false, o.now()
-		rounds++
+		if !o.awaitsStoppedMember() { // or else another problem is yet to show
+			rounds++
+		}
 	}
 }
 
@@ -181,7 +183,7 @@ func (o *operator) missing(observer, h *host) lie {
 		return l
 	}
 	for _, witness := range o.serving(h.cluster) {
-		for known := range witness.knows {
+		for known := range witness.knows() {
 			if known.cluster == h.cluster && !witness.agent.lists(known) {
 				l.excuse = ""
 			}
@@ -222,6 +224,7 @@ func (o *operator) followAdviceSafely() {
 	for _, h := range o.present() {
 		keys[h] = h.keysOnDisk()
 	}
+	o.repaired = map[*host]bool{}
 	for cluster := 1; cluster <= o.clusters; cluster++ {
 		o.followAdvice(cluster)
 	}
@@ -239,7 +242,7 @@ func (o *operator) followAdviceSafely() {
 func (o *operator) twoMajorities() string {
 	actsWithout := func(p *process, h *host) bool {
 		m, known := p.member(h)
-		return p.host.knows[h] && isGone(m, known) && !m.Probation && p.view().Majority().MayAct()
+		return p.host.knows()[h] && isGone(m, known) && !m.Probation && p.view().Majority().MayAct()
 	}
 	for _, p := range o.running() {
 		for _, other := range o.running() {

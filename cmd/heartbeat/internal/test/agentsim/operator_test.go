@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 
 	"heartbeat/membership"
@@ -20,10 +21,11 @@ const review = "review"
 // operator performs the actions of a plan, one at a time, while its faults strike.
 type operator struct {
 	*world
-	owners   map[any]*host // of the processes, by their handles
-	clusters int           // founded so far
-	serial   int           // for new names
-	routine  bool          // the episode has had no fault, and only routine actions
+	owners   map[any]*host  // of the processes, by their handles
+	clusters int            // founded so far
+	serial   int            // for new names
+	routine  bool           // the episode has had no fault, and only routine actions
+	repaired map[*host]bool // in this round of advice, which ends one fault of a host
 	// together is since when two agents have been members of one cluster, with one key and a perfect link.
 	together map[[2]*process]float64
 }
@@ -36,10 +38,19 @@ type intent struct {
 	tag     string
 	// discarded says that the operator has taken the state with the drain and the tag from the agent.
 	discarded bool
-	// knows are the hosts that its present state has listed as alive.
-	knows    map[*host]bool
+	// met has the hosts that its agent has listed as alive, by the data directory below root.
+	met      map[string]map[*host]bool
 	backup   *backup
 	firewall []*fault // see the action block
+}
+
+// knows returns the hosts of which the agent's present state can know.
+func (h *host) knows() map[*host]bool {
+	dir := strings.TrimPrefix(h.resolved.DataDir, h.root())
+	if h.met[dir] == nil {
+		h.met[dir] = map[*host]bool{}
+	}
+	return h.met[dir]
 }
 
 func (w *world) operate() {
@@ -143,7 +154,7 @@ func (o *operator) observe() {
 			pair := [2]*process{p, peer}
 			connected := p.host.linked(peer.host) && p.key() == peer.key()
 			if connected && p.lists(peer.host) {
-				p.host.knows[peer.host] = true
+				p.host.knows()[peer.host] = true
 				if _, known := o.together[pair]; !known {
 					o.together[pair] = o.now()
 				}
