@@ -72,9 +72,14 @@ func (j *Joiner) reviewKeyTests(m membership.Member) {
 }
 
 // lastMembers returns the member that has or had each address last, and the first live member in name order.
-func lastMembers(view *membership.View) (at map[netip.AddrPort]membership.Member, first membership.Member) {
+func (j *Joiner) lastMembers() (at map[netip.AddrPort]membership.Member, first membership.Member) {
 	at = map[netip.AddrPort]membership.Member{}
-	for m := range view.All() {
+	for _, r := range j.Absent() { // a node that is alone since its restart does not list these
+		if r.State == membership.Failed {
+			at[r.Addr] = membership.Member{Name: r.Name, Addr: r.Addr, State: r.State, Tags: r.Tags}
+		}
+	}
+	for m := range j.detector.View().All() {
 		if other, taken := at[m.Addr]; !taken || isRunning(m) || (!isRunning(other) && m.Since.After(other.Since)) {
 			at[m.Addr] = m
 		}
@@ -96,7 +101,7 @@ func (j *Joiner) testKeys(ctx context.Context) (pause time.Duration, idle bool) 
 		return 0, true
 	}
 	k := &j.keyTests
-	at, first := lastMembers(j.detector.View())
+	at, first := j.lastMembers()
 	due := j.stillDoubted(ctx, at)
 	awaitsNews := false
 	for addr, m := range at {
@@ -163,7 +168,7 @@ func (j *Joiner) otherKeyProblems() (problems []component.Problem) {
 	if len(confirmed) == 0 {
 		return nil
 	}
-	at, _ := lastMembers(j.detector.View())
+	at, _ := j.lastMembers()
 	for _, addr := range slices.SortedFunc(maps.Keys(confirmed), netip.AddrPort.Compare) {
 		args := map[string]string{"address": addr.String()}
 		switch m, isMember := at[addr]; {
