@@ -84,6 +84,10 @@ func (*member) Overdue(string)                   {}
 func (*member) ExpectAnswer(string) bool         { return false }
 func (*member) Unreached() []membership.Member   { return nil }
 func (*member) MissesProbes() bool               { return false }
+func (m *member) StreamMessage(to membership.Member, msg wire.Message) {
+	m.SendMessage(to, msg, nil)
+}
+
 func (m *member) SendMessage(to membership.Member, msg wire.Message, _ func()) {
 	if message, err := wire.Encode(msg); err == nil {
 		m.deliver(to.Addr, message)

@@ -34,7 +34,12 @@ func (k *Replicator) push(news owned, size int) bool {
 		peers = peers[:pushNext+pushRandom]
 	}
 	var failed atomic.Int32
-	for _, m := range peers {
+	last := news.owner == k.cfg.Name && k.stopping.Load()
+	for i, m := range peers {
+		if last && i < pushNext { // a leave arrives by TCP where UDP is blocked, and so must its reason
+			k.node.StreamMessage(m, news.message())
+			continue
+		}
 		k.node.SendMessage(m, news.message(), func() {
 			if int(failed.Add(1)) == len(peers) {
 				k.queue(news)
