@@ -11,6 +11,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
+	"heartbeat/membership"
 )
 
 // tendOwnKeyring undoes what copying or mounting the data directory has done to the default keyring.
@@ -65,10 +66,20 @@ func noteLeftKey(dataDir string, ring *gossip.Keyring) error {
 	return record.save(dataDir)
 }
 
+// hasMetMember ignores the records that the node has restored from its last run, which have no incarnation.
+func hasMetMember(view *membership.View) bool {
+	for m := range view.All() {
+		if !m.Local && m.Incarnation > 0 {
+			return true
+		}
+	}
+	return reachesMember(view)
+}
+
 // invite implements httpapi.ServerConfig.Invite.
 func (a *agent) invite(uses int, life time.Duration) (gossip.Invitation, error) {
 	s, ring := a.opts.Settings, a.node.Keyring()
-	founds := s.OwnKeyring && len(a.known) == 0 && a.node.View().Len() == 1
+	founds := s.OwnKeyring && len(a.known) == 0 && !hasMetMember(a.node.View())
 	if !founds {
 		return a.node.Invite(uses, life)
 	}
