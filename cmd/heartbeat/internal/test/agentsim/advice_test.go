@@ -4,6 +4,7 @@ package agentsim
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -35,7 +36,7 @@ func when(pattern string, do func(*operator, advice, []string)) remedy {
 
 func remedies() []remedy {
 	return []remedy{
-		when(`next: heartbeat (why|members --state failed)`, (*operator).askWhy),
+		when("next: heartbeat (why|members --state failed)|ask `heartbeat why`", (*operator).askWhy),
 		when(`\bstart (it|the agent there|or reconnect it)\b`, (*operator).startSubject),
 		when(`has power|its power`, (*operator).checkPower),
 		when(`firewall|open UDP port|check the network|reconnect it|next: heartbeat (links|doctor)`, (*operator).checkNetwork),
@@ -54,9 +55,10 @@ func remedies() []remedy {
 		when("run `heartbeat invite` there, and `heartbeat join ADDRESS --invite CODE` on this host",
 			func(o *operator, a advice, _ []string) { o.inviteAgain(o.runner(a)) }),
 		when("run `heartbeat invite` on a member", func(o *operator, a advice, _ []string) { o.startInvited(o.runner(a)) }),
+		when("restart it with this cluster's settings and keyring", (*operator).restartWithKey),
 		when("run `heartbeat leave` while it is in that cluster", func(o *operator, a advice, _ []string) { o.move(a.on) }),
 		when(`remove it from cluster.seeds`, (*operator).removeSeed),
-		when(`(another|its own) node\.name`, (*operator).renameRival),
+		when(`its own node\.name|give this node \S+ another name`, (*operator).renameRival),
 		when(`create them again if needed, then remove (\S+)`, func(o *operator, a advice, match []string) {
 			o.runner(a).repeatChanges()
 			for _, path := range must(filepath.Glob(match[1])) {
@@ -91,10 +93,24 @@ func (o *operator) followAdvice(cluster int) {
 }
 
 func (o *operator) follow(a advice) {
+	o.fetchStrays(a)
 	for _, r := range remedies() {
 		if match := r.pattern.FindStringSubmatch(a.text); match != nil {
 			o.logf("== %s advises %q", a.on, match[0])
 			r.do(o, a, match)
+		}
+	}
+}
+
+// fetchStrays covers a limit: a host that has lost its key and its address at once looks like one that is down.
+func (o *operator) fetchStrays(a advice) {
+	for _, h := range o.onceCalled(a, a.subjects()...) {
+		if h.running() == nil || a.on.running() == nil || h.agent.key() == a.on.agent.key() {
+			continue
+		}
+		if m, known := a.on.agent.view().Member(a.Subject); known && m.Addr != h.addr(gossipPort) {
+			o.excuse(adviceRepairs, "key-and-address", false)
+			o.inviteAgain(h)
 		}
 	}
 }
@@ -163,8 +179,14 @@ func (o *operator) askWhy(a advice, _ []string) {
 	}
 }
 
+// onceCalled is called with the hosts' former names too.
+func (o *operator) onceCalled(a advice, names ...string) []*host {
+	isNamed := func(name string) bool { return slices.Contains(names, name) }
+	return slices.DeleteFunc(o.members(a.on.cluster), func(h *host) bool { return !slices.ContainsFunc(h.names, isNamed) })
+}
+
 func (o *operator) startSubject(a advice, _ []string) {
-	for _, h := range o.called(a, a.subjects()...) {
+	for _, h := range o.onceCalled(a, a.subjects()...) {
 		if h.agent == nil && h.exit == nil && !o.repaired[h] {
 			o.repaired[h] = true
 			h.start()
@@ -174,7 +196,7 @@ func (o *operator) startSubject(a advice, _ []string) {
 
 // checkPower starts no agent, so that the next advice must name that.
 func (o *operator) checkPower(a advice, _ []string) {
-	for _, h := range o.called(a, a.subjects()...) {
+	for _, h := range o.onceCalled(a, a.subjects()...) {
 		if !h.on && !o.repaired[h] {
 			o.repaired[h] = true
 			h.powerOn()
@@ -185,7 +207,7 @@ func (o *operator) checkPower(a advice, _ []string) {
 // checkNetwork opens the firewall of each host that is named.
 func (o *operator) checkNetwork(a advice, _ []string) {
 	named := strings.FieldsFunc(a.text, func(r rune) bool { return strings.ContainsRune(" ,;:", r) })
-	for _, h := range o.called(a, slices.Concat(named, a.subjects(), []string{a.RunOn})...) {
+	for _, h := range o.onceCalled(a, slices.Concat(named, a.subjects(), []string{a.RunOn})...) {
 		if h.firewall != nil && !o.repaired[h] {
 			o.repaired[h] = true
 			o.unblock(h)
@@ -195,7 +217,10 @@ func (o *operator) checkNetwork(a advice, _ []string) {
 
 // forceLeave takes the flag and the names of the command, and leaves out the hosts that are not gone for good.
 func (o *operator) forceLeave(a advice, match []string) {
-	gone := slices.DeleteFunc(strings.Fields(match[2]), func(name string) bool { return len(o.called(a, name)) > 0 })
+	gone := slices.DeleteFunc(strings.Fields(match[2]), func(name string) bool {
+		mayReturn := func(h *host) bool { return h.name == name || h.running() == nil }
+		return slices.ContainsFunc(o.onceCalled(a, name), mayReturn)
+	})
 	if len(gone) > 0 {
 		_, _ = o.runner(a).command(slices.Concat([]string{"force-leave"}, strings.Fields(match[1]), gone)...)
 	}
@@ -226,9 +251,9 @@ func (o *operator) shareKey(a advice, _ []string) {
 	if o.isOfOtherCluster(a.Args["address"], a.on) {
 		return
 	}
-	for _, h := range append(o.called(a, a.Nodes...), o.at(a.Args["address"])) {
+	for _, h := range append(o.called(a, a.Nodes...), o.at(cmp.Or(a.Args["address"], fmt.Sprint(a.Args["peer"], ":", gossipPort)))) {
 		holder := o.keyHolder(a.on.cluster)
-		if h != nil && h.running() != nil && h.agent.key() != holder.agent.key() {
+		if h != nil && h.cluster == a.on.cluster && h.running() != nil && h.agent.key() != holder.agent.key() {
 			o.inviteAgain(h)
 		}
 	}
@@ -247,11 +272,16 @@ func (o *operator) inviteAgain(h *host) {
 	}
 }
 
+// joinAgain is `heartbeat join` with the key holder, or else with any other member.
 func (o *operator) joinAgain(h *host) {
-	if holder := o.keyHolder(h.cluster); h.running() != nil && holder != h {
-		if _, err := h.command("join", holder.addr(gossipPort).String()); err != nil {
-			o.follow(advice{text: err.Error(), on: h})
-		}
+	others := slices.DeleteFunc(append([]*host{o.keyHolder(h.cluster)}, o.serving(h.cluster)...), func(other *host) bool {
+		return other == h
+	})
+	if h.running() == nil || len(others) == 0 {
+		return
+	}
+	if _, err := h.command("join", others[0].addr(gossipPort).String()); err != nil {
+		o.follow(advice{text: err.Error(), on: h})
 	}
 }
 
@@ -265,6 +295,15 @@ func (o *operator) startInvited(h *host) {
 		h.stop()
 		h.args.join, h.args.invite = args.join, args.invite
 		h.start()
+	}
+}
+
+// restartWithKey leaves the host to the next advice if the adviser is the one that lacks the key.
+func (o *operator) restartWithKey(a advice, _ []string) {
+	for _, h := range o.onceCalled(a, a.Subject) {
+		if h.running() != nil && h.agent.key() != o.keyHolder(h.cluster).agent.key() {
+			o.startInvited(h)
+		}
 	}
 }
 
@@ -286,7 +325,7 @@ func (o *operator) replaceSeed(a advice, _ []string) {
 	if seed := o.at(h.args.join); seed != nil && seed.cluster == h.cluster {
 		return
 	}
-	if o.keyHolder(h.cluster) == h {
+	if len(o.serving(h.cluster)) == 1 {
 		h.restartWithoutSeed()
 	} else {
 		o.joinAgain(h)

@@ -60,6 +60,9 @@ const (
 	hookIsRight   check = "hook-wrong"
 )
 
+// operatorChecks apply only in the plans of an operator.
+var operatorChecks = []check{greenIsTrue, keyPerCluster, adviceRepairs, adviceIsSafe, routineWorks, hookRuns, hookIsRight}
+
 // guarantees quotes the sentence of the manual that each check tests.
 var guarantees = map[check]string{
 	agentRuns:         "Network, disk and power faults do not make an agent exit",

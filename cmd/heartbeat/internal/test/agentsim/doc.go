@@ -7,4 +7,6 @@
 //   - checks: the guarantees and their deadlines.
 //   - truth: the ground truth that decides when a check applies.
 //   - members with verdicts, state with services, leads with leadrules, sessions, keys: the workloads and their checks.
+//   - operator, operatorplan, actions, machine: the plans in which an operator runs the real commands.
+//   - judge, advice, hooks: their checks of status, of its advice and of hooks.
 package agentsim

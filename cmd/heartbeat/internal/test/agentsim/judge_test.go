@@ -40,7 +40,7 @@ func (o *operator) review() bool {
 			o.expect(map[bool]check{true: routineWorks, false: adviceRepairs}[o.routine], true, "")
 			o.checkKeysDiffer()
 			return true
-		case complaints == nil && (patient || o.awaitsStoppedMember()), o.routine && patient:
+		case complaints == nil && (patient || (o.awaitsStoppedMember() && !o.isSplitByKey())), o.routine && patient:
 			continue
 		case complaints == nil && slices.ContainsFunc(lies, func(l lie) bool { return l.excuse == "" }):
 			o.expect(greenIsTrue, false, "status is green, but %v", lies)
@@ -130,6 +130,20 @@ func (o *operator) awaitsStoppedMember() bool {
 	for _, p := range o.running() {
 		for m := range p.view().All() {
 			if m.Stopped() && time.Since(m.Since) < seconds(stopGrace) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isSplitByKey reports whether a stopped member is back at its address with another key, which status can see at once.
+func (o *operator) isSplitByKey() bool {
+	for _, p := range o.running() {
+		for m := range p.view().All() {
+			h := o.at(m.Addr.String())
+			isBack := h != nil && h.cluster == p.host.cluster && h.running() != nil && h.linked(p.host)
+			if m.Stopped() && isBack && h.agent.key() != p.key() {
 				return true
 			}
 		}

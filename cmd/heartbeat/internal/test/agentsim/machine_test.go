@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -158,7 +159,11 @@ func (h *host) runCommandLine(ctx context.Context, stop context.CancelCauseFunc)
 		sources.Flags = append(sources.Flags, must(config.ParseSet(pair)))
 	}
 	p.do(func() { h.resolved = must(config.Resolve(sources)) })
+	if h.name != h.resolved.Gossip.Name { // as after `docker compose down`, it expects no stopped member back
+		maps.DeleteFunc(h.knows(), func(other *host, _ bool) bool { return other.lastStop >= other.lastStart })
+	}
 	h.name = h.resolved.Gossip.Name
+	h.names = append(h.names, h.name)
 	h.resolved.Gossip.Clock = h.clock
 	w.logf("== %s starts as %s at %v with %+v in %s", h, h.user, h.addr(gossipPort), h.args, h.resolved.DataDir)
 	options := agent.Options{Settings: h.resolved, Version: "simulated", Stderr: h}

@@ -38,6 +38,7 @@ type intent struct {
 	tag     string
 	// discarded says that the operator has taken the state with the drain and the tag from the agent.
 	discarded bool
+	names     []string // that its agent has had
 	// met has the hosts that its agent has listed as alive, by the data directory below root.
 	met      map[string]map[*host]bool
 	backup   *backup
@@ -154,7 +155,9 @@ func (o *operator) observe() {
 			pair := [2]*process{p, peer}
 			connected := p.host.linked(peer.host) && p.key() == peer.key()
 			if connected && p.lists(peer.host) {
-				p.host.knows()[peer.host] = true
+				if p != peer {
+					p.host.knows()[peer.host] = true
+				}
 				if _, known := o.together[pair]; !known {
 					o.together[pair] = o.now()
 				}

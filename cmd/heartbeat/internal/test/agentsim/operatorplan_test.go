@@ -34,9 +34,14 @@ type operatorPlanner struct {
 	retired  []int // and not used again since
 }
 
-// newOperatorPlan founds a cluster, and draws episodes of a few actions. A third of them have faults too.
+// newOperatorPlan founds a cluster, and draws episodes of a few actions. A third of them have faults too. A quarter
+// of the plans have only routine actions, because one other action would excuse an episode from routineWorks.
 func newOperatorPlan(seed uint64, kinds []string) plan {
 	p := &operatorPlanner{Seed: seed, Workloads: []string{operated}, Rand: rand.New(rand.NewPCG(seed, 1)), kinds: kinds}
+	routine := slices.DeleteFunc(p.allowed(allActions), func(kind string) bool { return !actions[kind].routine })
+	if p.IntN(4) == 0 && len(routine) > 0 {
+		p.kinds = routine
+	}
 	p.foundCluster(p.spare(false), oneOf(p.Rand, 1, 2, 2, 2, 3, 4))
 	p.at += oneOf(p.Rand, 1.0, 40, 40)
 	for range 3 {
@@ -146,14 +151,14 @@ func (p *operatorPlanner) drawAction(cluster int) {
 	case "backup", "restore":
 		p.step("backup", 0, 0, h)
 		if kind == "restore" {
-			p.drawAction(cluster)
+			p.drawOther(cluster)
 			p.step(kind, down, float64(p.IntN(2)), h)
 		}
 	case "stop-all":
 		p.step(kind, oneOf(p.Rand, 0, p.between(0, 3)), float64(p.IntN((len(hosts)+1)/2)), hosts...)
 	case "start":
 		p.step("stay-down", 0, variant, h)
-		p.drawAction(cluster)
+		p.drawOther(cluster)
 		p.step(kind, 0, 0, h)
 	case "rotate-key":
 		if h != other && p.IntN(2) == 0 {
@@ -177,12 +182,20 @@ func (p *operatorPlanner) drawAction(cluster int) {
 	}
 }
 
+// drawOther usually adds an action within another. It must not always, or a plan of one kind would never end.
+func (p *operatorPlanner) drawOther(cluster int) {
+	if p.IntN(4) > 0 {
+		p.drawAction(cluster)
+	}
+}
+
 func (p *operatorPlanner) drawFault(at float64) {
 	kinds, hosts := p.allowed(operatorFaults), p.shuffled(p.IntN(len(p.clusters)))
 	if len(kinds) == 0 {
 		return
 	}
-	f := fault{Kind: oneOf(p.Rand, kinds...), At: at, For: oneOf(p.Rand, p.between(.1, 10), p.between(20, 90)), Hosts: hosts[:1]}
+	f := fault{Kind: oneOf(p.Rand, kinds...), At: at, For: oneOf(p.Rand, p.between(.1, 10), p.between(20, 90))}
+	f.Hosts = hosts[:1]
 	switch f.Kind {
 	case "split":
 		f.Hosts = hosts[:(len(hosts)+1)/2]
