@@ -164,3 +164,23 @@ func TestClusterReportsAMemberWithAnotherKey(t *testing.T) {
 		}
 	})
 }
+
+// A node that has restarted alone lists no former member, and its join has not succeeded.
+func TestLoneNodeReportsAMissingMemberWithAnotherKey(t *testing.T) {
+	t.Parallel()
+	gossiptest.Run(t, 1, func(t *testing.T, network *gossiptest.Network) {
+		ring := randomKeyring(t)
+		r := newRestartsWith(t, network, 2, settled, func(c *gossip.Config) { c.Keyring = ring })
+		r.shutDown(1)
+		time.Sleep(10 * time.Second)
+		r.stop(0)
+		cfg := r.config("n1", hostAddr(0), false)
+		cfg.Keyring = randomKeyring(t)
+		r.nodes = append(r.nodes, r.startWith(cfg))
+		r.run(1)
+		namesIt := func(p gossip.Problem) bool { return p.Code == "other_key" && p.Args["member"] == "n1" }
+		if _, found := network.Await(time.Minute, func() bool { return slices.ContainsFunc(r.all[1].Problems(), namesIt) }); !found {
+			t.Errorf("the problems are %v", r.all[1].Problems())
+		}
+	})
+}

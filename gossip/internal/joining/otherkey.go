@@ -47,6 +47,7 @@ type keyTests struct {
 
 	mu      sync.Mutex
 	doubted map[netip.AddrPort]bool // guarded by mu; true once a test has confirmed it
+	seeds   []netip.AddrPort        // guarded by mu; those of them that are doubted as seeds, and not as members
 }
 
 // OtherClusterAt takes an address that has answered with another key or cluster name. It does not block.
@@ -145,24 +146,31 @@ func (j *Joiner) stillDoubted(ctx context.Context, at map[netip.AddrPort]members
 		targets, _, _ := j.resolveSeeds(ctx, lookups, j.detector.Seeds(), j.SeedPort())
 		return targets
 	})
+	var asSeeds []netip.AddrPort
 	for _, addr := range all {
 		m, isMember := at[addr]
 		isSeed := func(seed *SeedError) bool { return seed.Addr == addr.String() }
-		if (isMember && missed(m)) || (!isMember && slices.ContainsFunc(seeds(), isSeed)) {
+		switch {
+		case isMember && missed(m):
 			addrs = append(addrs, addr)
-			continue
+		case !isMember && slices.ContainsFunc(seeds(), isSeed):
+			asSeeds = append(asSeeds, addr)
+		default:
+			k.mu.Lock()
+			delete(k.doubted, addr)
+			k.mu.Unlock()
 		}
-		k.mu.Lock()
-		delete(k.doubted, addr)
-		k.mu.Unlock()
 	}
-	return addrs
+	k.mu.Lock()
+	k.seeds = asSeeds
+	k.mu.Unlock()
+	return append(addrs, asSeeds...)
 }
 
 func (j *Joiner) otherKeyProblems() (problems []component.Problem) {
 	k := &j.keyTests
 	k.mu.Lock()
-	confirmed := maps.Clone(k.doubted)
+	confirmed, seeds := maps.Clone(k.doubted), k.seeds
 	k.mu.Unlock()
 	maps.DeleteFunc(confirmed, func(_ netip.AddrPort, confirmed bool) bool { return !confirmed })
 	if len(confirmed) == 0 {
@@ -172,9 +180,9 @@ func (j *Joiner) otherKeyProblems() (problems []component.Problem) {
 	for _, addr := range slices.SortedFunc(maps.Keys(confirmed), netip.AddrPort.Compare) {
 		args := map[string]string{"address": addr.String()}
 		switch m, isMember := at[addr]; {
-		case !isMember:
+		case !isMember && slices.Contains(seeds, addr):
 			args["who"], args["dismiss"] = "the seed", "remove it from cluster.seeds and reload"
-		case missed(m):
+		case isMember && missed(m):
 			args["who"], args["dismiss"] = "former member "+m.Name, "remove it with force-leave --prune"
 			args["member"] = m.Name
 		default:

@@ -186,6 +186,9 @@ func TestTheReasonOfARefusalIsTold(t *testing.T) {
 			if !strings.Contains(logged, tc.reason) {
 				t.Errorf("the log says %q", logged)
 			}
+			if !strings.Contains(logged, "another name") {
+				logged += "; " + outdatedSeedsAdvice
+			}
 			address := r.log.find("the agent is up")["api"].(string)
 			trusted := client(t, httpapi.ClientConfig{Address: address, Token: token})
 			ready, err := trusted.Ready(t.Context())

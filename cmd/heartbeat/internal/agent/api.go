@@ -234,6 +234,9 @@ func (a *agent) whyNotReady() string {
 	if more := len(failed) - len(shown); more > 0 {
 		text += fmt.Sprintf("; %d more are in the log", more)
 	}
+	if errors.Is(join.Reason, gossip.ErrNameConflict) { // so the seeds are right
+		return text
+	}
 	return text + "; " + cmp.Or(adviceOn(join.Reason), outdatedSeedsAdvice)
 }
 

@@ -202,7 +202,8 @@ func (a *agent) redeem(ctx context.Context, s *config.Settings, seeds []string, 
 		},
 		Waiting: func(err error, next time.Duration) {
 			a.log.Warn().Str("error", oneLine(err)).Stringer("next_try_in", next).
-				Msg("cannot redeem the invitation yet; if its issuer is gone, run `heartbeat invite` on a member for a new one")
+				Msg("cannot redeem the invitation yet; check that TCP reaches its issuer, and if that is gone, " +
+					"run `heartbeat invite` on a member for a new one")
 		},
 	}.Run(ctx)
 	return ring, err

@@ -100,7 +100,8 @@ func (o *operator) install(h *host, cluster int, args commandLine) {
 	o.routine = o.routine && h.hostname == ""
 	if !h.left {
 		discard(h.root())
-		*h.installation = installation{hostname: fmt.Sprint("n", h.index), machineID: o.newName("machine"), user: "alice"}
+		*h.installation = installation{hostname: fmt.Sprint("n", h.index), user: "alice"}
+		h.machineID = o.newName("machine")
 	}
 	h.intent = intent{cluster: cluster, met: map[string]map[*host]bool{}}
 	h.first, h.args, h.absent = args, args, false

@@ -15,7 +15,7 @@ import (
 )
 
 // The operator does only what a text says. The intent serves to choose among the alternatives that it offers, as in
-// "start it, or remove the member if its host is gone for good".
+// "start it, [...] or remove the member if its host is gone for good".
 
 // advice is a text that a host has printed.
 type advice struct {
@@ -39,7 +39,12 @@ func remedies() []remedy {
 		when("next: heartbeat (why|members --state failed)|ask `heartbeat why`", (*operator).askWhy),
 		when(`\bstart (it|the agent there|or reconnect it)\b`, (*operator).startSubject),
 		when(`has power|its power`, (*operator).checkPower),
-		when(`firewall|open UDP port|check the network|reconnect it|next: heartbeat (links|doctor)`, (*operator).checkNetwork),
+		when(`firewall|open UDP port|check the network|reconnect it|next: heartbeat (links|doctor)`,
+			(*operator).checkNetwork),
+		when(`TCP reaches|firewall let TCP`, func(o *operator, a advice, match []string) {
+			a.text = fmt.Sprint(a.on, " ", o.at(a.on.args.join)) // the host and its seed
+			o.checkNetwork(a, match)
+		}),
 		when(`heartbeat force-leave((?: --prune)?)((?: \w[\w-]*)+)`, (*operator).forceLeave),
 		when(`remove \S+ with force-leave( --prune)`, func(o *operator, a advice, match []string) {
 			o.forceLeave(a, append(match, a.Args["member"]))
@@ -54,9 +59,11 @@ func remedies() []remedy {
 		when("use `heartbeat join` to", func(o *operator, a advice, _ []string) { o.joinAgain(o.runner(a)) }),
 		when("run `heartbeat invite` there, and `heartbeat join ADDRESS --invite CODE` on this host",
 			func(o *operator, a advice, _ []string) { o.inviteAgain(o.runner(a)) }),
-		when("run `heartbeat invite` on a member", func(o *operator, a advice, _ []string) { o.startInvited(o.runner(a)) }),
+		when("run `heartbeat invite` on a member",
+			func(o *operator, a advice, _ []string) { o.startInvited(o.runner(a)) }),
 		when("restart it with this cluster's settings and keyring", (*operator).restartWithKey),
-		when("run `heartbeat leave` while it is in that cluster", func(o *operator, a advice, _ []string) { o.move(a.on) }),
+		when("run `heartbeat leave` while it is in that cluster",
+			func(o *operator, a advice, _ []string) { o.move(a.on) }),
 		when(`remove it from cluster.seeds`, (*operator).removeSeed),
 		when(`its own node\.name|give this node \S+ another name`, (*operator).renameRival),
 		when(`create them again if needed, then remove (\S+)`, func(o *operator, a advice, match []string) {
@@ -151,7 +158,7 @@ func (o *operator) isOfOtherCluster(address string, h *host) bool {
 	return other != nil && other.cluster != h.cluster
 }
 
-// called returns the hosts of the adviser's cluster that have one of the names. No host has a name that is gone for good.
+// called returns the hosts of the adviser's cluster that have one of the names.
 func (o *operator) called(a advice, names ...string) []*host {
 	return slices.DeleteFunc(o.members(a.on.cluster), func(h *host) bool { return !slices.Contains(names, h.name) })
 }
@@ -182,7 +189,8 @@ func (o *operator) askWhy(a advice, _ []string) {
 // onceCalled is called with the hosts' former names too.
 func (o *operator) onceCalled(a advice, names ...string) []*host {
 	isNamed := func(name string) bool { return slices.Contains(names, name) }
-	return slices.DeleteFunc(o.members(a.on.cluster), func(h *host) bool { return !slices.ContainsFunc(h.names, isNamed) })
+	isOther := func(h *host) bool { return !slices.ContainsFunc(h.names, isNamed) }
+	return slices.DeleteFunc(o.members(a.on.cluster), isOther)
 }
 
 func (o *operator) startSubject(a advice, _ []string) {
@@ -251,7 +259,8 @@ func (o *operator) shareKey(a advice, _ []string) {
 	if o.isOfOtherCluster(a.Args["address"], a.on) {
 		return
 	}
-	for _, h := range append(o.called(a, a.Nodes...), o.at(cmp.Or(a.Args["address"], fmt.Sprint(a.Args["peer"], ":", gossipPort)))) {
+	address := cmp.Or(a.Args["address"], fmt.Sprint(a.Args["peer"], ":", gossipPort))
+	for _, h := range append(o.called(a, a.Nodes...), o.at(address)) {
 		holder := o.keyHolder(a.on.cluster)
 		if h != nil && h.cluster == a.on.cluster && h.running() != nil && h.agent.key() != holder.agent.key() {
 			o.inviteAgain(h)
@@ -274,9 +283,8 @@ func (o *operator) inviteAgain(h *host) {
 
 // joinAgain is `heartbeat join` with the key holder, or else with any other member.
 func (o *operator) joinAgain(h *host) {
-	others := slices.DeleteFunc(append([]*host{o.keyHolder(h.cluster)}, o.serving(h.cluster)...), func(other *host) bool {
-		return other == h
-	})
+	others := append([]*host{o.keyHolder(h.cluster)}, o.serving(h.cluster)...)
+	others = slices.DeleteFunc(others, func(other *host) bool { return other == h })
 	if h.running() == nil || len(others) == 0 {
 		return
 	}
@@ -364,7 +372,8 @@ func (o *operator) renameRival(a advice, _ []string) {
 
 // endDrains is the runbook's remedy for a service whose instances are all drained.
 func (o *operator) endDrains(a advice, _ []string) {
-	if a.Code == "service_down" && !slices.ContainsFunc(o.members(a.on.cluster), func(h *host) bool { return !h.drained }) {
+	takesTraffic := func(h *host) bool { return !h.drained }
+	if a.Code == "service_down" && !slices.ContainsFunc(o.members(a.on.cluster), takesTraffic) {
 		a.on.setDrain(false)
 	}
 	for _, h := range o.serving(a.on.cluster) {

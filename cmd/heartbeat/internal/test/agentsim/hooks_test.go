@@ -79,7 +79,7 @@ func (h *host) runHookProgram(ev httpapi.Event) {
 	const lag = 30
 	o := h.w.operator
 	o.logf("== the hook of %s runs for %s", h, ev.Member.Name)
-	if h.hook.ran != nil {
+	if h.hook.ran != nil { // or else the hook has just been removed
 		h.hook.ran[ev.Member.Name] = time.Now()
 	}
 	reached, hosts := 0, o.members(h.cluster)
@@ -90,8 +90,8 @@ func (h *host) runHookProgram(ev httpapi.Event) {
 			}
 		}
 	}
-	o.expect(hookIsRight, 2*reached <= len(hosts), "the hook of %s ran for %s, which %d of %d hosts have reached for %d s",
-		h, ev.Member.Name, reached, len(hosts), lag)
+	o.expect(hookIsRight, 2*reached <= len(hosts),
+		"the hook of %s ran for %s, which %d of %d hosts have reached for %d s", h, ev.Member.Name, reached, len(hosts), lag)
 }
 
 // checkHookRuns covers the members whose agents have died since the hook was declared.
@@ -118,7 +118,8 @@ func (o *operator) checkHookRuns(p *process) {
 		due[m.Name] = since
 		if o.now()-max(since, k.started, p.host.lastStart) > limit {
 			_, ran := k.ran[m.Name]
-			o.expect(hookRuns, ran, "the hook of %s has not run for %s, which died at %.1f", p.host, m.Name, dead.lastAlive)
+			o.expect(hookRuns, ran, "the hook of %s has not run for %s, which died at %.1f",
+				p.host, m.Name, dead.lastAlive)
 		}
 	}
 	k.due = due

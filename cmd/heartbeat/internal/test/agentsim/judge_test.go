@@ -45,7 +45,9 @@ func (o *operator) review() bool {
 		case complaints == nil && slices.ContainsFunc(lies, func(l lie) bool { return l.excuse == "" }):
 			o.expect(greenIsTrue, false, "status is green, but %v", lies)
 			return false
-		case rounds == maxRounds:
+		case complaints != nil && rounds >= maxRounds && o.now()-acted < stopGrace: // other_key_peers lasts that long
+			continue
+		case (complaints != nil && rounds >= maxRounds) || rounds == 2*maxRounds:
 			o.expect(adviceRepairs, false, "after %d rounds of advice: %v %v", rounds, complaints, lies)
 			return false
 		case complaints == nil:
@@ -182,7 +184,7 @@ func (o *operator) lies(cluster int) (all []lie) {
 	return all
 }
 
-// missing is excused if no agent can know: a clone has taken the stopped host's place, or none misses a host it has met.
+// missing is excused if a clone has taken the stopped host's place, or if no agent lacks a host that it has met.
 func (o *operator) missing(observer, h *host) lie {
 	l := lie{text: fmt.Sprintf("%s does not list %s", observer, h), excuse: "nobody-remembers", mend: func() {
 		if h.agent == nil {
@@ -226,7 +228,8 @@ func (o *operator) checkKeysDiffer() {
 	for _, p := range agents {
 		for _, other := range agents {
 			if p.host.cluster < other.host.cluster {
-				o.expect(keyPerCluster, p.key() != other.key(), "%s and %s are in two clusters with one key", p.host, other.host)
+				o.expect(keyPerCluster, p.key() != other.key(), "the clusters of %s and %s have one key",
+					p.host, other.host)
 			}
 		}
 	}

@@ -150,7 +150,8 @@ func (h *host) runCommandLine(ctx context.Context, stop context.CancelCauseFunc)
 	h.lastAlive = w.now()
 	sources := config.Sources{Env: []string{"HOME=" + h.home()}, Invitation: h.args.invite, Saved: agent.Saved}
 	pairs := []string{"api.address=", "services.dir=services", "log.format=json"}
-	for _, flag := range []string{"cluster.seeds=" + h.args.join, "node.name=" + h.args.name, "data_dir=" + h.args.dataDir} {
+	flags := []string{"cluster.seeds=" + h.args.join, "node.name=" + h.args.name, "data_dir=" + h.args.dataDir}
+	for _, flag := range flags {
 		if !strings.HasSuffix(flag, "=") {
 			pairs = append(pairs, flag)
 		}

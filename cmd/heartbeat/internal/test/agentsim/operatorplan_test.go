@@ -10,7 +10,8 @@ import (
 )
 
 // operatorFaults are the faults that strike while an operator works. They need no workload, and end by themselves.
-var operatorFaults = strings.Fields("kill restart upgrade reboot power bare-boot pause sleep isolate split cut noudp notcp")
+var operatorFaults = strings.Fields("kill restart upgrade reboot power bare-boot pause sleep " +
+	"isolate split cut noudp notcp")
 
 // maxHosts bounds the hosts of an operator's plan, and maxMembers those of a cluster.
 const maxHosts, maxMembers = 12, 5
