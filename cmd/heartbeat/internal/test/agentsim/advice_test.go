@@ -45,6 +45,12 @@ func remedies() []remedy {
 			a.text = fmt.Sprint(a.on, " ", o.at(a.on.args.join)) // the host and its seed
 			o.checkNetwork(a, match)
 		}),
+		when(`is the agent running|is the host up`, func(o *operator, a advice, _ []string) {
+			if seed := o.at(a.on.args.join); seed != nil && seed.cluster == a.on.cluster {
+				o.startStopped(seed)
+			}
+		}),
+		when("if it runs at a new address, run `heartbeat join`", (*operator).joinMoved),
 		when(`heartbeat force-leave((?: --prune)?)((?: \w[\w-]*)+)`, (*operator).forceLeave),
 		when(`remove \S+ with force-leave( --prune)`, func(o *operator, a advice, match []string) {
 			o.forceLeave(a, append(match, a.Args["member"]))
@@ -195,9 +201,25 @@ func (o *operator) onceCalled(a advice, names ...string) []*host {
 
 func (o *operator) startSubject(a advice, _ []string) {
 	for _, h := range o.onceCalled(a, a.subjects()...) {
-		if h.agent == nil && h.exit == nil && !o.repaired[h] {
-			o.repaired[h] = true
-			h.start()
+		o.startStopped(h)
+	}
+}
+
+// startStopped leaves an agent that has exited to the advice of its error.
+func (o *operator) startStopped(h *host) {
+	if h.agent == nil && h.exit == nil && !o.repaired[h] {
+		o.repaired[h] = true
+		h.start()
+	}
+}
+
+func (o *operator) joinMoved(a advice, _ []string) {
+	for _, h := range o.onceCalled(a, a.subjects()...) {
+		if h.running() == nil || h.moves == 0 {
+			continue
+		}
+		if _, err := o.runner(a).command("join", h.addr(gossipPort).String()); err != nil {
+			o.follow(advice{text: err.Error(), on: o.runner(a)})
 		}
 	}
 }
@@ -261,6 +283,9 @@ func (o *operator) shareKey(a advice, _ []string) {
 	}
 	address := cmp.Or(a.Args["address"], fmt.Sprint(a.Args["peer"], ":", gossipPort))
 	for _, h := range append(o.called(a, a.Nodes...), o.at(address)) {
+		if h != nil && h.cluster == a.on.cluster {
+			o.startStopped(h) // one of the two commands needs its agent
+		}
 		holder := o.keyHolder(a.on.cluster)
 		if h != nil && h.cluster == a.on.cluster && h.running() != nil && h.agent.key() != holder.agent.key() {
 			o.inviteAgain(h)

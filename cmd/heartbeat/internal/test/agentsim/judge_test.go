@@ -30,7 +30,7 @@ func (o *operator) review() bool {
 		sleep(1)
 	}
 	o.logf("== review; routine: %t", o.routine)
-	for rounds, acted := 0, o.now(); ; {
+	for rounds, mends, acted := 0, 0, o.now(); ; {
 		sleep(settleTime)
 		patient := o.now()-acted < truthLimit
 		complaints, lies := o.survey()
@@ -47,7 +47,7 @@ func (o *operator) review() bool {
 			return false
 		case complaints != nil && rounds >= maxRounds && o.now()-acted < stopGrace: // other_key_peers lasts that long
 			continue
-		case (complaints != nil && rounds >= maxRounds) || rounds == 2*maxRounds:
+		case (complaints != nil && rounds >= maxRounds) || mends == maxRounds:
 			o.expect(adviceRepairs, false, "after %d rounds of advice: %v %v", rounds, complaints, lies)
 			return false
 		case complaints == nil:
@@ -55,6 +55,8 @@ func (o *operator) review() bool {
 				o.excuse(greenIsTrue, l.excuse, false)
 				l.mend()
 			}
+			mends++
+			rounds = -1 // the advice has yet to see what that has uncovered
 		default:
 			if o.routine {
 				o.expect(routineWorks, false, "after routine actions: %v", complaints)
