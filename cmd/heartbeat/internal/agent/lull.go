@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"iter"
 	"time"
 
 	"heartbeat/cmd/heartbeat/internal/base/wait"
@@ -18,21 +17,17 @@ const (
 	maxWaitsForALull = 8
 )
 
-// untilLull waits until a moment has passed without a change of the view or a suspect, but at most maxWaitsForALull
-// such moments. Before each further wait, it yields the number of waits so far.
-func untilLull(ctx context.Context, current func() *membership.View) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		for waits := 1; ; waits++ {
-			before := current()
-			lull := min(time.Duration(before.Len()-smallCluster)*lullPerMember, longestLull)
-			if lull <= 0 || !wait.For(ctx, lull) {
-				return
-			}
-			view := current()
-			calm := view.Version() == before.Version() && view.Count(membership.Suspect) == 0
-			if calm || waits == maxWaitsForALull || !yield(waits) {
-				return
-			}
+// awaitLull waits until a moment has passed without a change of the view or a suspect, but at most maxWaitsForALull
+// such moments.
+func awaitLull(ctx context.Context, current func() *membership.View) {
+	for range maxWaitsForALull {
+		before := current()
+		lull := min(time.Duration(before.Len()-smallCluster)*lullPerMember, longestLull)
+		if lull <= 0 || !wait.For(ctx, lull) {
+			return
+		}
+		if view := current(); view.Version() == before.Version() && view.Count(membership.Suspect) == 0 {
+			return
 		}
 	}
 }
