@@ -101,6 +101,27 @@ var removals = []restartCase{
 		r.crash(0, 1)
 		r.wantDeciding(2, 3, 4)
 	}},
+	{"the others stop just after their return, and start again apart", 5, settled, func(r *restarts) {
+		r.crash(3, 4)
+		time.Sleep(removed)
+		r.run(3, 4)
+		time.Sleep(5 * time.Second)
+		r.stop(0, 1, 2)
+		r.cut(0, 1, 2)
+		r.run(0, 1, 2)
+		r.neverConfirmed(time.Minute, 0, 1, 2)
+		r.wantDeciding(3, 4)
+	}},
+	{"hosts that were removed one by one start together, beyond a partition", 5, settled, func(r *restarts) {
+		for i := range 3 {
+			r.crash(i)
+			time.Sleep(removed)
+		}
+		r.cut(0, 1, 2)
+		r.run(0, 1, 2)
+		r.neverConfirmed(time.Minute, 0, 1, 2)
+		r.wantDeciding(3, 4)
+	}},
 	{"a host returns after all its peers have been replaced", 4, settled, func(r *restarts) {
 		r.crash(0)
 		for i := 1; i < 4; i++ {
