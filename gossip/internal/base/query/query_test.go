@@ -1,6 +1,8 @@
 package query
 
 import (
+	"fmt"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,4 +42,42 @@ func TestResponseIsOverdueOnlyAfterARoundTrip(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Members that are only busy must not get each request again and again, on every path.
+func TestSlowMembersAreAskedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const members, gap = 100, 100 * time.Millisecond
+		var names []string
+		for i := range members {
+			names = append(names, strconv.Itoa(i))
+		}
+		client, sent := Client[int]{Host: &distantHost{}}, 0
+		responses := client.Run(t.Context(), Query[int]{
+			Timeout: 3 * time.Second, Patient: true,
+			Pending: func(responses map[string]int) ([]string, bool) { return names[len(responses):], len(responses) == members },
+			Send: func(round Round, member string) {
+				sent++
+				time.AfterFunc(time.Duration(sent)*gap, func() { client.Deliver(round.ID, member, 1, 1) })
+			},
+		})
+		if len(responses) != members || sent != members {
+			t.Errorf("%d requests have brought %d responses, want %d of each", sent, len(responses), members)
+		}
+	})
+}
+
+func TestRepetitionsBackOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, began := Client[int]{Host: &distantHost{}}, time.Now()
+		var at []time.Duration
+		client.Run(t.Context(), Query[int]{
+			Timeout: 6 * time.Second, Patient: true,
+			Pending: func(map[string]int) ([]string, bool) { return []string{"silent"}, false },
+			Send:    func(Round, string) { at = append(at, time.Since(began)) },
+		})
+		if got, want := fmt.Sprint(at, time.Since(began).Round(time.Second)), "[0s 300ms 900ms 2.1s 3.6s 5.1s] 6s"; got != want {
+			t.Errorf("the times of the requests and of the end are %s, want %s", got, want)
+		}
+	})
 }
