@@ -237,6 +237,9 @@ func (o *operator) checkPower(a advice, _ []string) {
 // checkNetwork opens the firewall of each host that is named.
 func (o *operator) checkNetwork(a advice, _ []string) {
 	named := strings.FieldsFunc(a.text, func(r rune) bool { return strings.ContainsRune(" ,;:", r) })
+	if strings.Contains(a.text, "no firewall drops") { // which may be at either end
+		named = append(named, a.on.name)
+	}
 	for _, h := range o.onceCalled(a, slices.Concat(named, a.subjects(), []string{a.RunOn})...) {
 		if h.firewall != nil && !o.repaired[h] {
 			o.repaired[h] = true

@@ -108,7 +108,10 @@ func (o *operator) checkHookRuns(p *process) {
 	due := map[string]float64{}
 	for m := range view.All() {
 		dead := o.hostAt(m.Addr.String())
-		if !mayAct || m.State != membership.Failed || dead == nil || dead.agent != nil || dead.lastAlive < k.since {
+		if !mayAct || m.State != membership.Failed || dead == nil || dead.agent != nil {
+			continue
+		}
+		if min(dead.lastAlive, m.Since.Sub(o.began).Seconds()) < k.since { // a later agent may never have joined
 			continue
 		}
 		since, known := k.due[m.Name]
