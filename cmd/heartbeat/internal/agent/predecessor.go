@@ -63,6 +63,10 @@ func (a *agent) succeedPredecessor(ctx context.Context) error {
 	if here {
 		names = []string{servicesName, "board", "tags"}
 	}
+	for _, name := range slices.Clone(names) { // a loss stays a problem until the operator acknowledges it
+		asides, _ := fs.Glob(os.DirFS(former), name+".corrupt-*") // only a bad pattern fails
+		names = append(names, asides...)
+	}
 	// An agent with a seed on another host founds no cluster, so it cannot give a second one the same key.
 	_, joins := remoteSeed(ctx, s)
 	newCode := s.Invitation != nil && !slices.Contains(readInvited(former).Redeemed, s.Invitation.ID())
