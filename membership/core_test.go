@@ -107,7 +107,7 @@ func TestCoreAgainstTwin(t *testing.T) {
 				t.Fatalf("after %T%+v the view is that after %d changes, and %d were told", in, in, v.Changes(), changes)
 			}
 			checkView(t, v)
-			checkCounts(t, core)
+			checkCore(t, core)
 			checkJournal(t, core, cfg)
 			checkWake(t, core, now)
 			views, members = append(views, v), append(members, v.Members())
@@ -177,21 +177,9 @@ func checkView(t *rapid.T, v *View) {
 	}
 }
 
-// checkCounts asks the invariants of the table.
-func checkCounts(t *rapid.T, c *Core) {
-	var want table
-	for i, r := range c.table.rows {
-		want.tally(r, +1)
-		if _, armed := slices.BinarySearchFunc(c.table.alarms, r, byAlarm); armed != (r.due != never) {
-			t.Fatalf("row %d is not at its place in the alarms", i)
-		}
-		if r.suspicion != nil && len(r.suspicion.accusers) > maxAccusers {
-			t.Fatalf("%d accusers", len(r.suspicion.accusers))
-		}
-	}
-	got := c.table
-	if got.counts != want.counts || got.digest != want.digest {
-		t.Fatalf("counts are %v %v, the rows give %v %v", got.counts, got.digest, want.counts, want.digest)
+func checkCore(t *rapid.T, c *Core) {
+	if err := c.checkInvariants(); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -38,7 +38,7 @@ func TestIsolationChecksAmongOtherInputs(t *testing.T) {
 			v := core.View(now)
 			checkChanges(t, known, effects, v, now)
 			checkView(t, v)
-			checkCounts(t, core)
+			checkCore(t, core)
 			checkWake(t, core, now)
 		}
 		core.Step(now, RollCall{Answering: names})

@@ -153,7 +153,7 @@ func (c *Core) scheduleRemoval() {
 	if c.removals.due != never {
 		return
 	}
-	c.removals.due = max(ready, c.now, c.removals.notBefore, c.admission.from)
+	c.removals.due = max(ready, c.now+1, c.removals.notBefore, c.admission.from)
 	for _, r := range c.table.rows {
 		if r == c.self {
 			break

@@ -499,6 +499,8 @@ func (n *node) probeExtended(e PatientProbe) {
 // step gives the core an input, and has the oracle check the effects before they are executed.
 func (n *node) step(in Input) {
 	effects := n.core.Step(epoch.Add(n.now), in)
+	err := n.core.checkInvariants()
+	n.require(err == nil, "%v", err)
 	n.observe(in, effects)
 	for _, e := range effects {
 		n.after(0, func() { n.execute(e) })

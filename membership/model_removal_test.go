@@ -91,6 +91,9 @@ func (s *sides) step(h *sideHost, in Input) {
 			h.proposals = append(h.proposals, p)
 		}
 	}
+	if err := h.core.checkInvariants(); err != nil {
+		s.fail("%s: %v", h.name, err)
+	}
 }
 
 func (s *sides) sees(h, o *sideHost) {

@@ -13,6 +13,9 @@ import (
 // step feeds the core, and remembers the probes that it asks for.
 func (p *player) step(in Input) string {
 	effects := p.core.Step(p.now, in)
+	if err := p.core.checkInvariants(); err != nil {
+		panic(err) // the command `given` would hide any output
+	}
 	for _, e := range effects {
 		if probe, ok := e.(Probe); ok {
 			p.probes = append(p.probes, probe)

@@ -357,7 +357,7 @@ func TestVerdictsAgainstJudge(t *testing.T) {
 			v := core.View(now)
 			checkChanges(t, known, effects, v, now)
 			checkView(t, v)
-			checkCounts(t, core)
+			checkCore(t, core)
 			checkWake(t, core, now)
 			checkVerdictBounds(t, core)
 			verdicts += int(core.Tally().Verdicts - tally)
