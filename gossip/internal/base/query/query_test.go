@@ -55,7 +55,9 @@ func TestSlowMembersAreAskedOnce(t *testing.T) {
 		client, sent := Client[int]{Host: &distantHost{}}, 0
 		responses := client.Run(t.Context(), Query[int]{
 			Timeout: 3 * time.Second, Patient: true,
-			Pending: func(responses map[string]int) ([]string, bool) { return names[len(responses):], len(responses) == members },
+			Pending: func(responses map[string]int) ([]string, bool) {
+				return names[len(responses):], len(responses) == members
+			},
 			Send: func(round Round, member string) {
 				sent++
 				time.AfterFunc(time.Duration(sent)*gap, func() { client.Deliver(round.ID, member, 1, 1) })
