@@ -37,9 +37,9 @@ node:
   #tags: {}
 
   # Declare that this node is expected to vanish, like a spot instance. Its
-  # failure is still an event, but no problem in status. It does not block a key
-  # rotation, and is forgotten 5 minutes after it has failed or left. Members
-  # see it as the tag heartbeat.ephemeral=true.
+  # failure is still an event, but no problem in status. It is forgotten 5
+  # minutes after it has failed or left, and blocks a key rotation only until
+  # then. Members see it as the tag heartbeat.ephemeral=true.
   #ephemeral: false
 
   # Unless node.name is set, use the name that is saved in data_dir instead of
