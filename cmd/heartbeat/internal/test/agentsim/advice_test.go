@@ -71,6 +71,7 @@ func remedies() []remedy {
 		when("run `heartbeat leave` while it is in that cluster",
 			func(o *operator, a advice, _ []string) { o.move(a.on) }),
 		when(`remove it from cluster.seeds`, (*operator).removeSeed),
+		when(`remove this host from the seeds of its members`, (*operator).removeFromSeeds),
 		when(`its own node\.name|give this node \S+ another name`, (*operator).renameRival),
 		when(`create them again if needed, then remove (\S+)`, func(o *operator, a advice, match []string) {
 			o.runner(a).repeatChanges()
@@ -355,10 +356,10 @@ func (o *operator) move(h *host) {
 	}
 }
 
-// replaceSeed is for an agent that has not joined.
+// replaceSeed is for an agent that has not joined. A seed that asks for an invitation is no longer a member.
 func (o *operator) replaceSeed(a advice, _ []string) {
 	h := o.runner(a)
-	if seed := o.at(h.args.join); seed != nil && seed.cluster == h.cluster {
+	if seed := o.at(h.args.join); seed != nil && seed.cluster == h.cluster && !seed.asksForInvitation() {
 		return
 	}
 	if len(o.serving(h.cluster)) == 1 {
@@ -366,6 +367,10 @@ func (o *operator) replaceSeed(a advice, _ []string) {
 	} else {
 		o.joinAgain(h)
 	}
+}
+
+func (h *host) asksForInvitation() bool {
+	return h.running() == nil && strings.Contains(h.lastWords(), "heartbeat invite")
 }
 
 // restartWithoutSeed is needed because a reload does not change a flag.
@@ -378,6 +383,19 @@ func (h *host) restartWithoutSeed() {
 func (o *operator) removeSeed(a advice, _ []string) {
 	for _, h := range o.called(a, a.Nodes...) {
 		if seed := a.Args["address"]; h.args.join == seed && o.isOfOtherCluster(seed, h) {
+			h.restartWithoutSeed()
+		}
+	}
+}
+
+// removeFromSeeds acts on the cluster of the peer that the problem names.
+func (o *operator) removeFromSeeds(a advice, _ []string) {
+	peer := o.at(fmt.Sprint(a.Args["peer"], ":", gossipPort))
+	if peer == nil || peer.cluster == a.on.cluster {
+		return
+	}
+	for _, h := range o.serving(peer.cluster) {
+		if h.args.join == o.runner(a).addr(gossipPort).String() {
 			h.restartWithoutSeed()
 		}
 	}
