@@ -103,6 +103,9 @@ func (o *operator) install(h *host, cluster int, args commandLine) {
 		*h.installation = installation{hostname: fmt.Sprint("n", h.index), user: "alice"}
 		h.machineID = o.newName("machine")
 	}
+	for _, other := range o.present() { // they have met only an earlier member on this host
+		other.forget(h)
+	}
 	h.intent = intent{cluster: cluster, met: map[string]map[*host]bool{}}
 	h.first, h.args, h.absent = args, args, false
 	o.rewire()

@@ -54,6 +54,15 @@ func (h *host) knows() map[*host]bool {
 	return h.met[dir]
 }
 
+func (h *host) forget(other *host) {
+	for _, hosts := range h.met {
+		delete(hosts, other)
+	}
+	if h.backup != nil {
+		delete(h.backup.knows, other)
+	}
+}
+
 func (w *world) operate() {
 	w.build()
 	o := &operator{world: w, owners: map[any]*host{}, together: map[[2]*process]float64{}}
