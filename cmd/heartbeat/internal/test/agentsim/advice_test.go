@@ -124,6 +124,9 @@ func (o *operator) fetchStrays(a advice) {
 		}
 		if m, known := a.on.agent.view().Member(a.Subject); known && m.Addr != h.addr(gossipPort) {
 			o.excuse(adviceRepairs, "key-and-address", false)
+			if o.keyHolder(h.cluster) == h { // as in a pair, where either key will do
+				h = a.on
+			}
 			o.inviteAgain(h)
 		}
 	}
@@ -373,10 +376,11 @@ func (h *host) asksForInvitation() bool {
 	return h.running() == nil && strings.Contains(h.lastWords(), "heartbeat invite")
 }
 
-// restartWithoutSeed is needed because a reload does not change a flag.
+// restartWithoutSeed is needed because a reload does not change a flag. The operator drops the flags for good.
 func (h *host) restartWithoutSeed() {
 	h.stop()
 	h.args.join, h.args.invite = "", ""
+	h.first.join, h.first.invite = "", ""
 	h.start()
 }
 
