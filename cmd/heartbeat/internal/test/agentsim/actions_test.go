@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"heartbeat/membership"
 )
 
 // action is something that an operator does to the first host of a step.
@@ -113,15 +115,26 @@ func (o *operator) install(h *host, cluster int, args commandLine) {
 
 // found starts a new cluster.
 func (o *operator) found(h *host, _ fault) bool {
-	// Members keep looking for a seed that has left, and take it back if it still has their key.
-	isItsSeed := func(member *host) bool {
-		return slices.Contains([]string{member.args.join, member.first.join}, h.addr(gossipPort).String())
+	if h.left && slices.ContainsFunc(o.present(), h.isSoughtBy) { // the manual says to empty its data_dir
+		o.excuse(greenIsTrue, "taken-back", true)
+		h.left = false
 	}
-	h.left = h.left && !slices.ContainsFunc(o.present(), isItsSeed)
 	o.clusters++
 	o.install(h, o.clusters, commandLine{})
 	h.start()
 	return true
+}
+
+// isSoughtBy reports whether a member has the host as a seed, or may have missed its leave.
+func (h *host) isSoughtBy(member *host) bool {
+	if slices.Contains([]string{member.args.join, member.first.join}, h.addr(gossipPort).String()) {
+		return true
+	}
+	if member.running() == nil {
+		return member.knows()[h]
+	}
+	m, _ := member.agent.view().Member(h.name)
+	return member.knows()[h] && (m.State != membership.Left || m.Stopped())
 }
 
 // invitation returns the flags of the line that `heartbeat invite` prints.
@@ -163,7 +176,6 @@ func (o *operator) named(indexes []int) (hosts []*host) {
 
 func switchUser(_ *operator, h *host, _ fault) {
 	h.user = map[string]string{"alice": "root", "root": "alice"}[h.user]
-	h.discarded = true
 }
 
 // rename changes the host name (0), or sets --name alone (1) or with --data-dir, as the manual says (2).

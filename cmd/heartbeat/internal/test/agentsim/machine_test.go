@@ -53,6 +53,12 @@ func (h *host) root() string { return fmt.Sprint("/proc/self/cwd/disk", h.index)
 
 func (h *host) home() string { return filepath.Join(h.root(), h.user) }
 
+// ownerOf returns the user whose home has the directory.
+func (h *host) ownerOf(dir string) string {
+	user, _, _ := strings.Cut(strings.TrimPrefix(dir, h.root()+"/"), "/")
+	return user
+}
+
 // files returns the files on the host's disk whose names match.
 func (h *host) files(matches func(path string) bool) (paths []string) {
 	_ = filepath.WalkDir(h.root(), func(path string, entry fs.DirEntry, err error) error { // it may be empty
@@ -159,7 +165,11 @@ func (h *host) runCommandLine(ctx context.Context, stop context.CancelCauseFunc)
 	for _, pair := range pairs {
 		sources.Flags = append(sources.Flags, must(config.ParseSet(pair)))
 	}
+	last := h.resolved
 	p.do(func() { h.resolved = must(config.Resolve(sources)) })
+	if last != nil && h.ownerOf(last.DataDir) != h.ownerOf(h.resolved.DataDir) {
+		h.discarded = true
+	}
 	if h.name != h.resolved.Gossip.Name { // as after `docker compose down`, it expects no stopped member back
 		maps.DeleteFunc(h.knows(), func(other *host, _ bool) bool { return other.lastStop >= other.lastStart })
 	}
