@@ -59,7 +59,9 @@ func wordPresence(why *Why, m membership.Member, found links.Examination) (findi
 	name, self, port := m.Name, why.Node, m.Addr.Port()
 	switch found.Presence {
 	case links.Answers:
-		finding, advice = name+" answers probes", "wait a few seconds; if it is not alive then, read its log"
+		finding = name + " answers probes"
+		advice = fmt.Sprintf("wait a few seconds; if it is not alive then, read its log, and check that no firewall drops "+
+			"TCP port %d, which its return needs", port)
 		if m.Probation {
 			advice = "wait for its probation to end, and check its host for pauses and packet loss"
 		}
