@@ -157,7 +157,7 @@ func (o *operator) invite(h *host, f fault) bool {
 	if !ok {
 		return false
 	}
-	h.busy = false // a fault may now strike the issuer
+	o.release(h) // a fault may now strike the issuer
 	for _, newcomer := range newcomers {
 		sleep(f.For)
 		o.install(newcomer, h.cluster, args)
@@ -319,7 +319,9 @@ func stopAll(o *operator, h *host, f fault) {
 		return other.cluster != h.cluster || other.agent == nil || (other.busy && other != h)
 	})
 	for _, other := range hosts {
-		other.busy = true
+		o.hold(other)
+	}
+	for _, other := range hosts {
 		go other.stop()
 		sleep(f.For)
 	}
@@ -334,7 +336,7 @@ func stopAll(o *operator, h *host, f fault) {
 			sleep(3 * random.Float64())
 			hosts[place].boot()
 		}
-		hosts[place].busy = false
+		o.release(hosts[place])
 	}
 	sleep(1)
 }

@@ -26,6 +26,7 @@ type operator struct {
 	serial   int            // for new names
 	routine  bool           // the episode has had no fault, and only routine actions
 	repaired map[*host]bool // in this round of advice, which ends one fault of a host
+	held     map[*host]bool // by the action in progress
 	// together is since when two agents have been members of one cluster, with one key and a perfect link.
 	together map[[2]*process]float64
 }
@@ -65,7 +66,7 @@ func (h *host) forget(other *host) {
 
 func (w *world) operate() {
 	w.build()
-	o := &operator{world: w, owners: map[any]*host{}, together: map[[2]*process]float64{}}
+	o := &operator{world: w, owners: map[any]*host{}, held: map[*host]bool{}, together: map[[2]*process]float64{}}
 	w.operator, w.workloads, w.onLog = o, []workload{o}, noteWarning
 	o.simulateMachines()
 	must(0, os.WriteFile("services/web.yaml", []byte("name: web\nport: 80\nmin_healthy: 1\n"), 0o600))
@@ -121,12 +122,26 @@ func (o *operator) perform(a action, f fault) {
 		return
 	}
 	o.logf("== action %+v", f)
-	h.busy = true
+	o.hold(h)
 	applied := a.do(o, h, f)
-	h.busy = false
+	o.release(h)
 	if applied {
 		o.result.Actions++
 		o.routine = o.routine && a.routine
+	}
+}
+
+// hold keeps faults away from a host's process, so that only one of the two starts its agent.
+func (o *operator) hold(h *host) {
+	h.busy = true
+	o.held[h] = true
+}
+
+// release does nothing the second time, when a fault may control the host.
+func (o *operator) release(h *host) {
+	if o.held[h] {
+		h.busy = false
+		delete(o.held, h)
 	}
 }
 
