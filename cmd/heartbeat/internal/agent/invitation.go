@@ -238,7 +238,8 @@ func tryKey(ctx context.Context, addrs []netip.AddrPort, cluster string, ring *g
 }
 
 var errHasMembers = errors.New("this node is a member of another cluster, which it still reaches, so its key is " +
-	"unchanged; to move it, run `heartbeat leave` while it is in that cluster, and then start it with the invitation")
+	"unchanged; to move it, run `heartbeat leave` while it is in that cluster, and then start it with the invitation; " +
+	"the other hosts that `heartbeat members` lists here stay behind, unless you move them too")
 
 func (a *agent) redeemAtStart(ctx context.Context, ring *gossip.Keyring) (*gossip.Keyring, error) {
 	s := a.settings

@@ -68,8 +68,7 @@ func remedies() []remedy {
 		when("run `heartbeat invite` on a member",
 			func(o *operator, a advice, _ []string) { o.startInvited(o.runner(a)) }),
 		when("restart it with this cluster's settings and keyring", (*operator).restartWithKey),
-		when("run `heartbeat leave` while it is in that cluster",
-			func(o *operator, a advice, _ []string) { o.move(a.on) }),
+		when("run `heartbeat leave` while it is in that cluster.*move them too", (*operator).move),
 		when(`remove it from cluster.seeds`, (*operator).removeSeed),
 		when(`remove this host from the seeds of its members`, (*operator).removeFromSeeds),
 		when(`its own node\.name|give this node \S+ another name`, (*operator).renameRival),
@@ -347,15 +346,27 @@ func (o *operator) restartWithKey(a advice, _ []string) {
 	}
 }
 
-// move takes a host out of the wrong cluster.
-func (o *operator) move(h *host) {
+// move takes a host out of the wrong cluster, with the members that it has there.
+func (o *operator) move(a advice, _ []string) {
+	h := a.on
 	if h.agent == nil {
 		h.restartWithoutSeed()
 		sleep(healTime)
 	}
-	if h.running() != nil && o.keyHolder(h.cluster).agent.key() != h.agent.key() {
-		h.leave()
-		o.startInvited(h)
+	if h.running() == nil {
+		return
+	}
+	var listed []string
+	for m := range h.agent.view().All() {
+		listed = append(listed, m.Name)
+	}
+	key := o.keyHolder(h.cluster).agent.key()
+	for _, member := range o.called(a, listed...) {
+		o.startStopped(member)
+		if member.running() != nil && member.agent.key() != key {
+			member.leave()
+			o.startInvited(member)
+		}
 	}
 }
 
