@@ -112,6 +112,7 @@ func secret(t *testing.T, name string) string {
 func TestOldScenario(t *testing.T) {
 	for _, name := range []string{
 		"scenario", "d3755a3/release/scenario", "0.4.0/scenario", "0.5.0/scenario", "0.6.0/scenario", "0.7.0/scenario",
+		"next/simulator/scenario",
 	} {
 		file, text, err := scenario.Read(old(name + ".yaml"))
 		if err != nil {
@@ -168,6 +169,7 @@ func TestOldResults(t *testing.T) {
 	for _, name := range []string{
 		"result.json", "result-agents.json", "0.4.0/result.json", "0.5.0/result.json", "0.6.0/result.json", "0.7.0/result.json",
 		"0.9.0/result.json", "0.10.0/result.json", "0.11.0/result.json", "0.12.0/result.json",
+		"next/simulator/result.json",
 	} {
 		data := read(t, old(name))
 		r, err := result.Read(bytes.NewReader(data))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"heartbeat/simulator/inject/containerfault"
+	"heartbeat/simulator/oracle/result"
 )
 
 // Package joining checks that no field of the snapshot is lost, and package cli opens the hook's position.
@@ -53,6 +54,22 @@ func TestStoredPartition(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, lost := range lostJSON(t, label, now) {
+		t.Error(lost)
+	}
+}
+
+// No command reads a tuning, but users' programs do.
+func TestStoredTuning(t *testing.T) {
+	sample := read(t, old("next/simulator/tuning.json"))
+	var tuning result.Tuning
+	if err := json.Unmarshal(sample, &tuning); err != nil {
+		t.Fatal(err)
+	}
+	var now bytes.Buffer
+	if err := tuning.Write(&now); err != nil {
+		t.Fatal(err)
+	}
+	for _, lost := range lostJSON(t, sample, now.Bytes()) {
 		t.Error(lost)
 	}
 }
