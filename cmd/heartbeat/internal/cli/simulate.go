@@ -323,6 +323,7 @@ func (s *simulation) write(name string, content func(io.Writer) error) error {
 	w := bufio.NewWriter(f)
 	err = content(w)
 	if err = errors.Join(err, w.Flush(), f.Close()); err != nil {
+		_ = os.Remove(path) // a part could pass for the whole; the error to report is the first
 		return usagef("cannot write %s: %w", path, err)
 	}
 	s.written = append(s.written, path)
