@@ -3,6 +3,7 @@ package simulator
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"heartbeat/gossip"
 	"heartbeat/simulator/engine/virtual"
@@ -23,6 +24,8 @@ type Experiment struct {
 	stretched, stopAtWrong bool
 	// timing is derived here, because reading the settings during a run would draw from its seed.
 	timing oracle.Timing
+	// patience is the detector's longest timeout, and is derived here likewise.
+	patience time.Duration
 }
 
 // options are what this program knows about scenarios. They encrypt by default because agents do.
@@ -87,6 +90,10 @@ func (e *Experiment) override(set []string) error {
 	}
 	e.timing = oracle.LifeguardTiming(e.Scenario.Cluster.Nodes, cfg.ProbeInterval, cfg.AwarenessMax, cfg.SuspicionMult, cfg.SuspicionMaxTimeoutMult)
 	e.timing.Grace = cfg.SessionGrace
+	e.patience = usualTimeout(e.Scenario, &cfg)
+	if e.Scenario.Cluster.Detector != gossip.DetectorVerdicts { // a suspicion may never be confirmed
+		e.patience *= time.Duration(cfg.SuspicionMaxTimeoutMult)
+	}
 	cfg.Name = scenario.NodeName(0)
 	if err := cfg.Validate(); err != nil {
 		return fmt.Errorf("%s: invalid node settings:\n%w", e.name, err)

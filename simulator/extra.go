@@ -92,8 +92,7 @@ func extraFor(exps []*Experiment, arms []result.Arm) (x extra) {
 }
 
 func tunesDetector(key string) bool {
-	section, _, _ := strings.Cut(key, ".")
-	return slices.Contains([]string{"probe", "suspicion", "verdict", "gossip"}, section)
+	return slices.Contains([]string{"probe", "suspicion", "verdict", "gossip"}, section(key))
 }
 
 // settingVaries reports whether the arms differ in a setting of the detector. The defaults of two different detectors

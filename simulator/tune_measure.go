@@ -7,10 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"heartbeat/gossip"
 	"heartbeat/simulator/engine/virtual"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/oracle/stats"
+	"heartbeat/simulator/scenario"
 )
 
 // measure returns all figures of some settings.
@@ -54,12 +56,7 @@ func (t *tuner) time(ctx context.Context, set []string, x extra) (*result.TunePo
 	if err != nil {
 		return nil, err
 	}
-	scale := float64(cfg.SuspicionMult) * max(1, math.Log10(float64(e.Scenario.Cluster.Nodes)))
-	longest := time.Duration(scale * float64(cfg.ProbeInterval))
-	if t.space.verdicts {
-		longest = max(longest, cfg.VerdictSilence, cfg.VerdictStall, cfg.VerdictRestart)
-	}
-	x.Wait = (10*cfg.ProbeInterval + 2*longest).Round(time.Second) + time.Second
+	x.Wait = (10*cfg.ProbeInterval + 2*usualTimeout(e.Scenario, &cfg)).Round(time.Second) + time.Second
 	x.Settled = true
 	seeds := t.seeds[:measuringSeeds]
 	if !x.DeadHost { // candidates are not ranked by the other times, so half the runs will do
@@ -80,6 +77,16 @@ func (t *tuner) time(ctx context.Context, set []string, x extra) (*result.TunePo
 		p.Hung = hungTime(e.withExtra(x), runs)
 	}
 	return p, nil
+}
+
+// usualTimeout returns the longest timeout of a suspicion that other members confirm.
+func usualTimeout(sc *scenario.Scenario, cfg *gossip.Config) time.Duration {
+	scale := float64(cfg.SuspicionMult) * max(1, math.Log10(float64(sc.Cluster.Nodes)))
+	longest := time.Duration(scale * float64(cfg.ProbeInterval))
+	if sc.Cluster.Detector == gossip.DetectorVerdicts {
+		return max(longest, cfg.VerdictSilence, cfg.VerdictStall, cfg.VerdictRestart)
+	}
+	return longest
 }
 
 func (t *tuner) runWhole(ctx context.Context, tr trial, seeds []uint64) ([]oracle.RunResult, error) {

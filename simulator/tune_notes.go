@@ -8,11 +8,15 @@ import (
 
 	"heartbeat/gossip/usertext/words"
 	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/scenario"
 )
 
 // notes says what the answer does not cover.
 func (t *tuner) notes(ctx context.Context) ([]string, error) {
+	if t.answer.Outcome == result.TuneNone && t.opts.Packets <= 1 {
+		return []string{"The search kept probe.interval. To try faster probes, add --packets 4."}, nil
+	}
 	if !t.answer.Outcome.Safe() {
 		return nil, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"heartbeat/gossip"
@@ -19,11 +20,14 @@ const (
 	restartKey = "verdict.restart"
 	multKey    = "suspicion.mult"
 
+	maxMultKey    = "suspicion.max_timeout_mult"
+	retransmitKey = "gossip.retransmit_mult"
+
 	// ladderStep is the ratio of two neighboring values of a timeout. It bounds what the search loses to its grid.
 	ladderStep = 1.05
 	// longestTimeout ends the ladders. A detector that is slower has no use.
 	longestTimeout = 5 * time.Minute
-	// mostMult is the bound of suspicion.mult.
+	// mostMult is the bound of suspicion.mult and gossip.retransmit_mult.
 	mostMult = 64
 )
 
@@ -75,12 +79,30 @@ func (s *space) bases(packets float64) (all []*candidate) {
 		}
 	}
 	for _, interval := range slices.Compact(intervals) {
-		all = append(all, s.candidate(interval))
-		// A large suspicion.mult makes Lifeguard wait for more confirmations than a small cluster gives in that time.
-		if !s.verdicts && s.current.SuspicionMaxTimeoutMult > 1 {
+		for _, variant := range s.variants() {
 			c := s.candidate(interval)
-			c.base = append(c.base, s.setting("suspicion.max_timeout_mult", "1"))
+			c.base = append(c.base, variant...)
 			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// variants returns the settings to try at each probe interval, beginning with none. Each adds one to the previous.
+func (s *space) variants() [][]result.TunedSetting {
+	all := [][]result.TunedSetting{nil}
+	if s.verdicts {
+		return all
+	}
+	for _, next := range []result.TunedSetting{
+		// A large suspicion.mult makes Lifeguard wait for more confirmations than a small cluster gives in that time.
+		s.setting(maxMultKey, "1"),
+		// memberlist refutes a suspicion once. If a burst swallows all copies, only the next full sync clears it. More
+		// copies cost no idle packets.
+		s.setting(retransmitKey, strconv.Itoa(mostMult)),
+	} {
+		if next.Value != next.Was {
+			all = append(all, append(slices.Clone(all[len(all)-1]), next))
 		}
 	}
 	return all
@@ -136,7 +158,7 @@ func countsFrom(least int) (ladder []string) {
 	return ladder
 }
 
-// settings lists the base, and each timeout that has changed or that a fault limits.
+// settings lists the base, and each timeout that has changed or that a fault limits, grouped by section.
 func (c *candidate) settings() []result.TunedSetting {
 	all := slices.Clone(c.base)
 	for _, t := range c.timeouts {
@@ -145,7 +167,13 @@ func (c *candidate) settings() []result.TunedSetting {
 			all = append(all, s)
 		}
 	}
+	slices.SortStableFunc(all, func(a, b result.TunedSetting) int { return strings.Compare(section(a.Key), section(b.Key)) })
 	return all
+}
+
+func section(key string) string {
+	name, _, _ := strings.Cut(key, ".")
+	return name
 }
 
 func (c *candidate) overrides() []string {

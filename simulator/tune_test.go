@@ -3,6 +3,7 @@ package simulator
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -88,6 +89,9 @@ func TestTuneLeavesAMarginAboveTheFault(t *testing.T) {
 	if a.Outcome != result.TuneChange || s.LimitedBy != "n2 frozen for 8s" || a.Evidence.Runs != 8 {
 		t.Errorf("%+v", a)
 	}
+	if first, _ := strconv.Atoi(strings.Split(a.Evidence.Seeds, "-")[0]); first <= measuringSeeds {
+		t.Errorf("confirmed on seeds %s, which the search has used", a.Evidence.Seeds)
+	}
 	if a.Before.Wrong == 0 || a.After.Wrong > 0 || a.After.DeadHost < a.Before.DeadHost+3 {
 		t.Errorf("before %+v, after %+v", a.Before, a.After)
 	}
@@ -121,7 +125,10 @@ func TestTuneAnswers(t *testing.T) {
 			if a.Outcome != tt.outcome || !strings.Contains(got, tt.want) {
 				t.Errorf("%s, want %s with %q:\n%s", a.Outcome, tt.outcome, tt.want, got)
 			}
-			if tt.packets == 0 && strings.Contains(got, "probe.") {
+			if offered := strings.Contains(got, "add --packets"); offered != (tt.outcome == result.TuneNone) {
+				t.Errorf("faster probes are to be offered only if no setting helps:\n%s", got)
+			}
+			if tt.packets == 0 && strings.Contains(strings.Join(a.Overrides(), " "), "probe.") {
 				t.Errorf("changed the probes without being allowed to:\n%s", got)
 			}
 		})
@@ -132,6 +139,24 @@ func TestCheckStopsAtTheFirstWrongVerdict(t *testing.T) {
 	e := threeNodes(t, "duration: 100h\nseeds: 1-9\ntimeline: [{at: 1s, for: 5s, pause: {node: n2, machine: true}}]", "verdict.silence=2s")
 	a := tuneArm(t.Context(), t, e, TuneOptions{Check: true})
 	if a.Outcome != result.TuneFailed || !strings.HasPrefix(a.Obstacle, "in seed 1 with each fault a quarter longer") {
+		t.Errorf("%+v", a)
+	}
+}
+
+// n2 hears that it is suspected, but its refutation is lost. memberlist then needs a full sync to clear the suspicion.
+const lostRefutation = "duration: 5s\ntimeline: [{at: 1s, for: 4s, link: {from: n2, to: all, loss: 100%}}]"
+
+func TestCheckWaitsForVerdictsBeyondTheDuration(t *testing.T) {
+	e := threeNodes(t, lostRefutation, "seeds=1-30", "detector=upstream", "suspicion.mult=8")
+	if a := tuneArm(t.Context(), t, e, TuneOptions{Check: true}); a.Outcome != result.TuneFailed {
+		t.Errorf("%+v", a)
+	}
+}
+
+func TestTuneLetsMemberlistRepeatRefutations(t *testing.T) {
+	testtier.System(t)
+	a := tuneArm(t.Context(), t, threeNodes(t, lostRefutation, "detector=upstream"), TuneOptions{})
+	if a.Outcome != result.TuneChange || tunedSetting(a, "gossip.retransmit_mult").Value != "64" {
 		t.Errorf("%+v", a)
 	}
 }

@@ -203,6 +203,8 @@ func (e *Experiment) asTrial(stretched, stopAtWrong bool) *Experiment {
 	changed.stretched, changed.stopAtWrong = stretched, stopAtWrong
 	if stretched {
 		changed.Scenario = e.Scenario.Stretched()
+		// Otherwise a timeout would pass by postponing its verdicts beyond the end of the run.
+		changed.Scenario.Duration += e.patience
 	}
 	return &changed
 }

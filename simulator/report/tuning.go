@@ -71,14 +71,20 @@ func tunedBanner(a *result.TunedArm) *banner {
 	if ratio(before, after) < ratio(a.Before.Hung, a.After.Hung) && ratio(before, after) < 1.1 {
 		name, before, after = "A hung process", a.Before.Hung, a.After.Hung
 	}
-	text := fmt.Sprintf("%s is failed after %s instead of %s", name, tunedTime(after), tunedTime(before))
+	text := fmt.Sprintf("%s is failed after %s instead of %s", name, span(after), span(before))
+	switch {
+	case after.Never():
+		text = name + " was not failed before the runs ended"
+	case before.Never():
+		text = fmt.Sprintf("%s is now failed after %s", name, span(after))
+	}
 	switch {
 	case after < before:
 		return &banner{Kind: "good", Word: "faster", Text: text + ", with no wrong verdict"}
 	case a.Before.Wrong > 0:
 		return &banner{Kind: "warn", Word: "slower", Text: text + ", which prevents " + many(a.Before.Wrong, "wrong verdict")}
 	}
-	return &banner{Kind: "warn", Word: "slower", Text: text + ", because the current settings failed with fresh seeds or longer faults"}
+	return &banner{Kind: "warn", Word: "slower", Text: text + ", with a margin for fresh seeds and longer faults"}
 }
 
 // ratio is the larger of two times divided by the smaller.
@@ -107,6 +113,7 @@ func settingsTitle(a *result.TunedArm) string {
 var memberlistFields = map[string]string{
 	"probe.interval": "ProbeInterval", "probe.timeout": "ProbeTimeout",
 	"suspicion.mult": "SuspicionMult", "suspicion.max_timeout_mult": "SuspicionMaxTimeoutMult",
+	"gossip.retransmit_mult": "RetransmitMult",
 }
 
 // settingLines returns the settings as lines of an agent's file or of memberlist.Config, each with its reason.
@@ -130,6 +137,8 @@ func settingLines(a *result.TunedArm) []string {
 			comment = "within --packets"
 		case s.Key == "suspicion.max_timeout_mult":
 			comment = "waits for no confirmations"
+		case s.Key == "gossip.retransmit_mult":
+			comment = "repeats refutations for longer"
 		}
 		values = append(values, pad(s.Value, widest-len(lastPart(keys[i])))+"  # "+comment)
 	}
