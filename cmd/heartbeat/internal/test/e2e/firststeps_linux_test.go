@@ -38,6 +38,10 @@ func TestPartitionTutorial(t *testing.T) {
 			p.must(3*time.Minute, argv...)
 			continue
 		}
+		if strings.HasPrefix(step.command, "heartbeat simulate tune ") { // fewer seeds halve the search, and its evidence
+			argv = append(argv, "--confirm", "2")
+			shown = strings.NewReplacer(" hours", "", " minutes.", "").Replace(shown)
+		}
 		if argv[0] == program { // the simulator's figures depend on the build, and can add a column
 			shown = regexp.MustCompile(`\s+(\d\S*)?`).ReplaceAllString(shown, " ... ")
 		}

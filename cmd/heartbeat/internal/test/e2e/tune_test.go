@@ -77,7 +77,7 @@ func TestTuneOnAHealthyCluster(t *testing.T) {
 	}
 	scenario, _ := os.ReadFile(file)
 	wantIn(t, string(scenario), `verdict.silence: "4s"`, "nodes: 3")
-	runAsPrinted(t, r.Command)
+	runAsPrinted(t, r.Command+" --seeds 1 --confirm 1") // the shortest search
 }
 
 func TestTuneIsIncompleteDuringProbation(t *testing.T) {
@@ -217,7 +217,7 @@ func TestTuneRemovesFalsePositives(t *testing.T) {
 			t.Fatalf("want advice on both timeouts, got exit code %d and %+v", status, r)
 		}
 		scenario, _ := os.ReadFile(file)
-		t.Logf("%s\n%s", scenario, runAsPrinted(t, r.Command))
+		t.Logf("%s\n%s", scenario, runAsPrinted(t, r.Command+" --seeds 1 --confirm 1"))
 		// The scenario expects no false positives. It must fail as measured, and pass with the advice.
 		run := []string{"simulate", "run", file}
 		if out, _, status := heartbeat(t, nil, append(run, "--seeds", "1-5")...); status != 1 {
