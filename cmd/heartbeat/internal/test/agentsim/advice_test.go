@@ -416,10 +416,10 @@ func (o *operator) removeFromSeeds(a advice, _ []string) {
 	}
 }
 
-// renameRival renames the later of two hosts with one name.
+// renameRival renames the later of two hosts with one name, or an agent that has exited for a rival that is gone now.
 func (o *operator) renameRival(a advice, _ []string) {
 	rivals := o.called(a, cmp.Or(a.Subject, a.on.name))
-	if len(rivals) < 2 {
+	if len(rivals) == 0 || (len(rivals) == 1 && rivals[0].exit == nil) {
 		return
 	}
 	h := rivals[len(rivals)-1]
