@@ -62,6 +62,10 @@ func wordPresence(why *Why, m membership.Member, found links.Examination) (findi
 		finding = name + " answers probes"
 		advice = fmt.Sprintf("wait a few seconds; if it is not alive then, read its log, and check that no firewall drops "+
 			"TCP port %d, which its return needs", port)
+		if m.State == membership.Left { // no member looks for it, and it may have forgotten them
+			advice = fmt.Sprintf("nothing, unless it should be a member; then check that no firewall drops TCP port %d, "+
+				"and run: heartbeat join %v", port, m.Addr)
+		}
 		if m.Probation {
 			advice = "wait for its probation to end, and check its host for pauses and packet loss"
 		}

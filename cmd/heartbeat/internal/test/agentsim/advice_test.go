@@ -55,7 +55,7 @@ func remedies() []remedy {
 		when(`remove \S+ with force-leave( --prune)`, func(o *operator, a advice, match []string) {
 			o.forceLeave(a, append(match, a.Args["member"]))
 		}),
-		when(`next: heartbeat join (\S+)`, func(o *operator, a advice, match []string) {
+		when(`(?:next|run): heartbeat join (\S+)`, func(o *operator, a advice, match []string) {
 			if !o.isOfOtherCluster(match[1], a.on) {
 				_, _ = o.runner(a).command("join", match[1]) // the next status shows the result
 			}
