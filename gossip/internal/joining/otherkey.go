@@ -181,7 +181,8 @@ func (j *Joiner) otherKeyProblems() (problems []component.Problem) {
 		args := map[string]string{"address": addr.String()}
 		switch m, isMember := at[addr]; {
 		case !isMember && slices.Contains(seeds, addr):
-			args["who"], args["dismiss"] = "the seed", "remove it from cluster.seeds and reload"
+			args["who"] = "the seed"
+			args["dismiss"] = "remove it from cluster.seeds and reload, or restart the agent if `heartbeat join` added it"
 		case isMember && missed(m):
 			args["who"], args["dismiss"] = "former member "+m.Name, "remove it with force-leave --prune"
 			args["member"] = m.Name

@@ -69,7 +69,7 @@ func remedies() []remedy {
 			func(o *operator, a advice, _ []string) { o.startInvited(o.runner(a)) }),
 		when("restart it with this cluster's settings and keyring", (*operator).restartWithKey),
 		when("run `heartbeat leave` while it is in that cluster.*move them too", (*operator).move),
-		when(`remove it from cluster.seeds`, (*operator).removeSeed),
+		when(`remove it from cluster.seeds and reload, or restart`, (*operator).removeSeed),
 		when(`remove this host from the seeds of its members`, (*operator).removeFromSeeds),
 		when(`its own node\.name|give this node \S+ another name`, (*operator).renameRival),
 		when(`create them again if needed, then remove (\S+)`, func(o *operator, a advice, match []string) {
@@ -397,8 +397,13 @@ func (h *host) restartWithoutSeed() {
 
 func (o *operator) removeSeed(a advice, _ []string) {
 	for _, h := range o.called(a, a.Nodes...) {
-		if seed := a.Args["address"]; h.args.join == seed && o.isOfOtherCluster(seed, h) {
+		switch seed := a.Args["address"]; {
+		case !o.isOfOtherCluster(seed, h):
+		case h.args.join == seed:
 			h.restartWithoutSeed()
+		default:
+			h.stop()
+			h.start()
 		}
 	}
 }
