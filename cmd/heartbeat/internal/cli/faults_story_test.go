@@ -251,6 +251,8 @@ var timings = []struct {
 	{regexp.MustCompile(`n\d+ suspects`), "NODE suspects"},
 	{regexp.MustCompile(`(the witnesses|accused by) n\d+((, | and )(n\d+|\d+ others))*`), "$1 NODES"},
 	{regexp.MustCompile(`\d+ of the (\d+) members`), "N of the $1 members"},
+	// That depends on which members the other side has removed meanwhile.
+	{regexp.MustCompile(`connected again: N of the \d+`), "connected again: N of the N"},
 }
 
 // toldLog collects a node's log.
