@@ -57,8 +57,7 @@ func HasKeyOfImage(dataDir, name string) bool {
 // founder of another cluster, whose hosts must not get the key of the former one.
 
 func noteLeftKey(dataDir string, ring *gossip.Keyring) error {
-	saved := readSavedMembers(dataDir)
-	if !saved.leftForGood() || len(saved.Members)+len(saved.Departed) == 0 {
+	if !readSavedMembers(dataDir).leftForGood() { // an invited or cloned host has the key before it has met a member
 		return nil
 	}
 	record := readInvited(dataDir)

@@ -119,7 +119,8 @@ func (o *operator) checkHookRuns(p *process) {
 			since = o.now()
 		}
 		due[m.Name] = since
-		if o.now()-max(since, k.started, p.host.lastStart) > limit {
+		resumed := time.Unix(0, p.resume).Sub(o.began).Seconds() // a hook cannot run while its host sleeps
+		if o.now()-max(since, k.started, p.host.lastStart, resumed) > limit {
 			_, ran := k.ran[m.Name]
 			o.expect(hookRuns, ran, "the hook of %s has not run for %s, which died at %.1f",
 				p.host, m.Name, dead.lastAlive)
