@@ -313,7 +313,11 @@ var omissionRules = []sentenceRule{
 	}),
 	says("no-problems", `^status: no problems`, func(c claim) bool {
 		c.by, c.about = c.side, c.side
-		stuck := func(h *host) bool { return !h.ephemeral() && c.stayed(stopped, h, c.last(30)) }
+		stuck := func(h *host) bool {
+			// If it stalled before the others had heard of its return from a stop, it is a problem only after five minutes.
+			listedAsLeft := h.hasLeft && h.agent != nil && h.agent.pausedAt-h.lastStart < healTime
+			return !h.ephemeral() && !listedAsLeft && c.stayed(stopped, h, c.last(30))
+		}
 		return !slices.ContainsFunc(c.by, stuck) && !c.lasts(noUDP, 30) && !c.lasts(noTCP|narrowed|lossy, 60)
 	}),
 }
