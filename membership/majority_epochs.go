@@ -7,8 +7,9 @@ import (
 )
 
 // Every node remembers the latest removal of each member, also after it has forgotten the member. Nodes merge these
-// lists by taking the later entry, so the order of exchanges does not matter. They travel with the stable view, and with
-// the responses that confirm a majority. That is how a side that was cut off learns that its members no longer count.
+// lists by taking the later entry, so the order of exchanges does not matter. They travel with the stable view, and
+// with the responses that confirm a majority. That is how a side that was cut off learns that its members no longer
+// count.
 
 // MaxRemovals is how many removals a node remembers. It forgets those of the earliest epochs first.
 const MaxRemovals = 1024

@@ -16,8 +16,8 @@ import (
 //     majority of the former view now includes a node that knows of the proposal, and tells the others.
 //  3. If the member returns, it is admitted like any newcomer.
 //
-// A proposal is completed even if the member has returned, because no node can rule out that it has been confirmed. So a
-// node first checks that a majority answers and can save. Otherwise, full disks would keep members from counting.
+// A proposal is completed even if the member has returned, because no node can rule out that it has been confirmed. So
+// a node first checks that a majority answers and can save. Otherwise, full disks would keep members from counting.
 
 // Proposal asks the owner to have this node and the alive members save these removals, and to report that with
 // [ProposalSaved]. Confirmed removals are announced in the same way. Without removals, it tests that they can save.
@@ -186,8 +186,8 @@ func (c *Core) removalReady() time.Duration {
 	return ready
 }
 
-// proposeRemovals handles the timer. It repeats the proposals that have not been completed, and [ProposalSaved] adds new
-// ones.
+// proposeRemovals handles the timer. It repeats the proposals that have not been completed, and [ProposalSaved] adds
+// new ones.
 func (c *Core) proposeRemovals() {
 	c.removals.due = never
 	c.removals.notBefore = c.now + c.removalTurn()

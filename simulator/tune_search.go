@@ -35,7 +35,8 @@ func (t *tuner) fit(ctx context.Context, c *candidate) error {
 	return nil
 }
 
-// confirm runs one series of fresh seeds, and returns them if the candidate passes. Otherwise it repairs the first flaw.
+// confirm runs one series of fresh seeds, and returns them if the candidate passes. Otherwise it repairs the first
+// flaw.
 func (t *tuner) confirm(ctx context.Context, c *candidate) ([]uint64, error) {
 	t.propose(c)
 	fresh := t.freshSeeds(t.opts.FreshSeeds)

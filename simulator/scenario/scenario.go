@@ -116,8 +116,8 @@ type Network struct {
 	Jitter time.Duration `yaml:"jitter"`
 	// Loss is the share of packets lost, each way: independently, unless burst is set.
 	Loss Fraction `yaml:"loss"`
-	// Burst makes the loss come in bursts of this mean length. Each node has its own bursts, which drop all packets that
-	// it sends. Only the virtual engine has it.
+	// Burst makes the loss come in bursts of this mean length. Each node has its own bursts, which drop all packets
+	// that it sends. Only the virtual engine has it.
 	Burst time.Duration `yaml:"burst"`
 	// Duplicate is the share of UDP packets that arrive twice.
 	Duplicate Fraction `yaml:"duplicate"`

@@ -23,8 +23,8 @@ type Zone struct {
 	Jitter time.Duration `yaml:"jitter"`
 	// Loss is the share of packets lost that enter or leave the zone. It must be below 50%.
 	Loss Fraction `yaml:"loss"`
-	// Burst makes the loss come in bursts of this mean length, which drop all packets that enter or leave the zone. Only
-	// the virtual engine has it.
+	// Burst makes the loss come in bursts of this mean length, which drop all packets that enter or leave the zone.
+	// Only the virtual engine has it.
 	Burst time.Duration `yaml:"burst"`
 	// Uplink is the bandwidth, each way and including headers, that the zone's nodes share for traffic to and from other
 	// nodes. Only the virtual engine has it. Default: network.uplink.

@@ -12,8 +12,8 @@ import (
 )
 
 // Gossip does not carry the stable view; only state exchanges do. Without them, a node that is outvoted would miss the
-// admissions and removals of the majority, and could take its old view's majority for the cluster's. A newcomer that has
-// joined through another newcomer would not learn that it is on the smaller side.
+// admissions and removals of the majority, and could take its old view's majority for the cluster's. A newcomer that
+// has joined through another newcomer would not learn that it is on the smaller side.
 
 const (
 	// viewPeers is how many members a node exchanges its view with at a time.

@@ -41,8 +41,8 @@ type message struct {
 	Unsaved    bool   `codec:"u,omitempty"` // the member could not save the removals
 }
 
-// SaveFunc returns nil once the core's present removals would survive a crash. With rewrite, it writes them even if they
-// are saved already, which tests the disk.
+// SaveFunc returns nil once the core's present removals would survive a crash. With rewrite, it writes them even if
+// they are saved already, which tests the disk.
 type SaveFunc func(ctx context.Context, rewrite bool) error
 
 // Poller is one node's part. It is safe for concurrent use.
@@ -54,7 +54,8 @@ type Poller struct {
 	lastTest      atomic.Uint64 // the ID of the latest request to test the disk, whose repetitions share its write
 
 	queries query.Client[message]
-	// These have a value for each request in progress. Proposals may wait for a hung disk, and must not crowd out others.
+	// These have a value for each request in progress. Proposals may wait for a hung disk, and must not crowd out
+	// others.
 	answering, saving chan struct{}
 }
 

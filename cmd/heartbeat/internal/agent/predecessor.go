@@ -93,8 +93,8 @@ func (a *agent) succeedPredecessor(ctx context.Context) error {
 	return nil
 }
 
-// copyChanges copies the files with the predecessor's acknowledged changes, and its records of earlier losses, which stay
-// a problem until the operator acknowledges them.
+// copyChanges copies the files with the predecessor's acknowledged changes, and its records of earlier losses, which
+// stay a problem until the operator acknowledges them.
 func (a *agent) copyChanges(former string, firstRun bool) (err error) {
 	for _, name := range []string{servicesName, "board", "tags"} {
 		switch path := filepath.Join(former, name); {

@@ -16,9 +16,9 @@ import (
 	"heartbeat/gossip/httpapi"
 )
 
-// A transaction costs two syncs and several pages, so the agent of a large cluster puts it off during a burst of events.
-// Meanwhile it writes the events to a log beside the database, from which its next run recovers them after a crash.
-// The log is not synced, and ends with each transaction.
+// A transaction costs two syncs and several pages, so the agent of a large cluster puts it off during a burst of
+// events. Meanwhile it writes the events to a log beside the database, from which its next run recovers them after a
+// crash. The log is not synced, and ends with each transaction.
 //
 // Format 1 has a line for each event: the CRC-32 of the JSON as eight hexadecimal digits, a space, and the JSON.
 
@@ -73,8 +73,8 @@ func (s *Store) recoverLog(tx *bolt.Tx) (found int, err error) {
 			damaged++
 		}
 	}
-	// The log belongs to the latest run. Otherwise the database has been replaced, or a release that ignores the log has
-	// added a run, and the events would be out of order.
+	// The log belongs to the latest run. Otherwise the database has been replaced, or a release that ignores the log
+	// has added a run, and the events would be out of order.
 	last, ok := latest(tx)
 	if !ok {
 		return 0, nil

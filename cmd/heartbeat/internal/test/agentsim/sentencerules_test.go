@@ -314,7 +314,8 @@ var omissionRules = []sentenceRule{
 	says("no-problems", `^status: no problems`, func(c claim) bool {
 		c.by, c.about = c.side, c.side
 		stuck := func(h *host) bool {
-			// If it stalled before the others had heard of its return from a stop, it is a problem only after five minutes.
+			// If it stalled before the others had heard of its return from a stop, it is a problem only after five
+			// minutes.
 			listedAsLeft := h.hasLeft && h.agent != nil && h.agent.pausedAt-h.lastStart < healTime
 			return !h.ephemeral() && !listedAsLeft && c.stayed(stopped, h, c.last(30))
 		}

@@ -38,7 +38,8 @@ func TestPartitionTutorial(t *testing.T) {
 			p.must(3*time.Minute, argv...)
 			continue
 		}
-		if strings.HasPrefix(step.command, "heartbeat simulate tune ") { // fewer seeds halve the search, and its evidence
+		// Fewer seeds halve the search, and its evidence.
+		if strings.HasPrefix(step.command, "heartbeat simulate tune ") {
 			argv = append(argv, "--confirm", "2")
 			shown = strings.NewReplacer(" hours", "", " minutes.", "").Replace(shown)
 		}

@@ -64,8 +64,8 @@ func TestHostsDieOneAfterAnother(t *testing.T) {
 	}
 }
 
-// shiftingCluster is five hosts that begin with the last release, on a network that can split in two. Hosts are numbered
-// from 1, like their names.
+// shiftingCluster is five hosts that begin with the last release, on a network that can split in two. Hosts are
+// numbered from 1, like their names.
 type shiftingCluster struct {
 	*lan
 	old    string
@@ -90,7 +90,8 @@ func newShiftingCluster(t *testing.T) *shiftingCluster {
 	return c
 }
 
-// install restarts hosts of the majority with a binary, one at a time. They have no seeds, and so need their checkpoints.
+// install restarts hosts of the majority with a binary, one at a time. They have no seeds, and so need their
+// checkpoints.
 func (c *shiftingCluster) install(binary string, hosts ...int) {
 	c.t.Helper()
 	for _, i := range hosts {
