@@ -307,6 +307,9 @@ func (o *operator) inviteAgain(h *host) {
 	}
 	if args, ok := holder.invitation(1); ok {
 		if _, err := h.command("join", args.join, "--invite", args.invite); err != nil {
+			if o.repaired == nil { // mending an excused fault can precede the first round of advice
+				o.repaired = map[*host]bool{}
+			}
 			o.follow(advice{text: err.Error(), on: h})
 		}
 	}
