@@ -181,7 +181,7 @@ func (d *demo) leave(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	d.line(time.Since(begin), "all others list %s as left, not failed; the view of n3:", leaver.name)
+	d.line(time.Since(begin), "all others list %s as left, not failed, and tag it as stopped:", leaver.name)
 	return d.show(ctx, 2)
 }
 
