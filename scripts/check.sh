@@ -50,10 +50,10 @@ for group in changed importers rest; do
 	[ ${#packages[@]} -gt 0 ] || continue
 	echo "== $group: ${packages[*]#"$module"/}"
 	doing="go vet"
-	"$go" vet "${packages[@]}"
+	"$go" vet -tags system "${packages[@]}"
 	doing="go test -short"
 	"$go" test -short -failfast -vet=off -timeout 5m "${packages[@]}" | grep -v 'no test files'
 	doing="staticcheck"
-	scripts/tool.sh tools.mod staticcheck "${packages[@]}"
+	scripts/tool.sh tools.mod staticcheck -tags system "${packages[@]}"
 done
 echo "make check: passed; make test and make test-system run the slower tests"

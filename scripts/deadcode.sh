@@ -3,7 +3,7 @@
 # copy that the product does not use. deadcode.allow lists the exceptions.
 set -eu
 cd "$(dirname "$0")/.."
-found=$(scripts/tool.sh tools.mod deadcode ./...)
+found=$(scripts/tool.sh tools.mod deadcode -tags system ./...)
 allowed=$(grep -v -e '^#' -e '^$' scripts/deadcode.allow)
 if printf '%s' "$found" | grep -v -E -e "$allowed"; then
 	echo "Call or delete these functions. If they are for embedders or tests, list them in scripts/deadcode.allow." >&2

@@ -15,7 +15,7 @@ failed=()
 while read -r file target; do
   package=./$(dirname "$file")
   echo "=== $target in $package, $time"
-  if "$go" test -run '^$' -fuzz "^$target\$" -fuzztime "$time" "$package"; then
+  if "$go" test -tags system -run '^$' -fuzz "^$target\$" -fuzztime "$time" "$package"; then
     passed=$((passed + 1))
   else
     failed+=("$package $target")

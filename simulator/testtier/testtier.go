@@ -1,6 +1,7 @@
 // Package testtier assigns tests to `make test` or `make test-system`.
 //
 // A test belongs to `make test` unless it calls System. A plain `go test` runs a system test only if -run selects it.
+// A file that has only system tests also has the build tag "system", so that `make test` does not compile it.
 package testtier
 
 import (
