@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/memberlist"
+
+	"heartbeat/gossip/transport/transporttest"
 )
 
 // fixedAddresses resolves every name to the addresses in its text.
@@ -52,7 +54,8 @@ func TestAdvertisedNameWithoutAnAddress(t *testing.T) {
 		"":                `cannot resolve the advertised name "me.test"`,
 		"0.0.0.0 fe80::1": "which other nodes cannot reach",
 	} {
-		cfg := slow("n1")
+		cfg := Local()
+		cfg.Name, cfg.Bind, cfg.Port = "n1", transporttest.Host(), 0
 		cfg.Advertise, cfg.Resolver = "me.test", fixedAddresses{text: records}
 		if _, err := Start(t.Context(), cfg); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("Start: got %v, want %q", err, want)

@@ -3,7 +3,6 @@ package gossip
 import (
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,7 +14,6 @@ import (
 
 	"heartbeat/gossip/internal/keyring"
 	"heartbeat/gossip/usertext/usertexttest"
-	"heartbeat/membership"
 )
 
 func newKey(t *testing.T, bits int) string {
@@ -179,69 +177,6 @@ func TestKeyringThatCannotBeSavedStaysAsItWas(t *testing.T) {
 	if got := k.List(); len(got) != 1 {
 		t.Errorf("keys after the failure: %+v", got)
 	}
-}
-
-func TestKeyRotationInARunningCluster(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		a, b := newKey(t, 256), newKey(t, 192)
-		var rings []*Keyring
-		nodes := cluster(t, 3, func(c *Config) {
-			k, err := NewKeyring(a)
-			if err != nil {
-				t.Fatal(err)
-			}
-			rings = append(rings, k)
-			c.Keyring = k
-		})
-		old := rings[0].List()[0].ID
-		readAll := func(n *Node) {
-			if s := n.Stats().Tap; s.Unreadable > 0 {
-				t.Errorf("%s: the tap could not read %d of %d packets", n.cfg.Name, s.Unreadable, s.Packets)
-			}
-		}
-		for _, step := range []func(*Keyring) error{
-			func(k *Keyring) error { _, err := k.Install(b); return err },
-			func(k *Keyring) error { return k.Use(mustID(t, b)) },
-			func(k *Keyring) error { return k.Remove(old) },
-		} {
-			for _, n := range nodes {
-				readAll(n)
-			}
-			for _, k := range rings {
-				if err := step(k); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if _, err := nodes[2].UpdateTags(t.Context(), map[string]string{"at": rings[0].List()[0].ID[:4]}, nil); err != nil {
-				t.Fatal(err)
-			}
-		}
-		c := quick("n4")
-		var err error
-		if c.Keyring, err = NewKeyring(b); err != nil {
-			t.Fatal(err)
-		}
-		n4 := start(t, c)
-		if _, err := n4.Join(t.Context(), seedOf(nodes[0])); err != nil {
-			t.Fatal(err)
-		}
-		for _, n := range append(nodes, n4) {
-			eventually(t, func() error { return wantCounts(n, 4, 0, 0) })
-			// Packets in flight when the old key was removed are unreadable. Later ones must not be.
-			since := n.Stats().Tap
-			eventually(t, func() error {
-				now := n.Stats().Tap
-				if now.Unreadable > since.Unreadable {
-					since = now
-				}
-				if read, c := now.Packets-since.Packets, n.View().Condition(); read < 10 || c != membership.Connected {
-					return fmt.Errorf("%s is %v, and its tap has read %d packets in a row", n.cfg.Name, c, read)
-				}
-				return nil
-			})
-		}
-		readAll(n4)
-	})
 }
 
 func mustID(t *testing.T, text string) string {

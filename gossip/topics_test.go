@@ -8,8 +8,7 @@ import (
 
 // Each capability chooses its own topic, and two with the same one would receive each other's messages.
 func TestTopicsAreUnique(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		n := start(t, quick("n1"))
+	withLoneNode(t, func(t *testing.T, n *Node) {
 		owners := map[uint8]string{wire.AboutRelay: "the channel", wire.AboutChannel: "the channel"}
 		for _, c := range n.components {
 			if c.OnMessage == nil {

@@ -6,12 +6,10 @@ import (
 )
 
 func TestSlowWatcherLearnsOfLostOptInEvents(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		cfg := quick("a")
-		n := start(t, cfg)
+	withLoneNode(t, func(t *testing.T, n *Node) {
 		w := n.Watch(0).Include("wanted")
 		emit := componentHost{n.detector, n}.Emit
-		for range cfg.EventBuffer + 2 {
+		for range n.cfg.EventBuffer + 2 {
 			emit(EventDetail{Kind: "other"})
 		}
 		emit(EventDetail{Kind: "wanted"})
@@ -29,8 +27,7 @@ func TestSlowWatcherLearnsOfLostOptInEvents(t *testing.T) {
 }
 
 func TestDiscardHistoryFreesOptInEvents(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		n := start(t, quick("a"))
+	withLoneNode(t, func(t *testing.T, n *Node) {
 		w := n.Watch(0).Include("wanted")
 		componentHost{n.detector, n}.Emit(EventDetail{Kind: "wanted"})
 		n.DiscardHistory()

@@ -15,7 +15,7 @@ import (
 //     message (rule 5), which that side gossips.
 //
 // All other marks still merge, so a change costs about one refutation. simulator/engine/virtual/split_test.go checks
-// the tags, and gossip/mass_test.go the cost.
+// the tags, and TestChangedTagAtMostDoublesTheCostOfHealing the cost.
 //
 // Tags stay out of the roll's checksums for this reason. If they were in them, one member's change would hide the marks
 // of its whole segment from the other side, and up to a hundred members would return one by one.

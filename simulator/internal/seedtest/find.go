@@ -12,7 +12,8 @@ import (
 // entrances are the functions that start a bubble of virtual time.
 var entrances = []string{"synctest.Test", "gossiptest.Run", "bubble.Run"}
 
-// virtualTests returns the tests in dir that reach an entrance, directly or through functions of the test files.
+// virtualTests returns the tests in dir that reach an entrance, directly or through functions of the test files
+// and of a sibling package named harness.
 //
 // It compares names, not types, and so takes methods of one name for the same. That can only add a test.
 func virtualTests(dir string) ([]string, error) {
@@ -40,8 +41,12 @@ func usersByName(dir string) (map[string][]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	shared, err := filepath.Glob(filepath.Join(dir, "..", "harness", "*.go"))
+	if err != nil {
+		return nil, err
+	}
 	users := map[string][]string{}
-	for _, path := range paths {
+	for _, path := range slices.Concat(paths, shared) {
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err
@@ -57,6 +62,9 @@ func usersByName(dir string) (map[string][]string, error) {
 			}
 			for _, name := range mentions(f) {
 				users[name] = append(users[name], user)
+				if f.Recv == nil && slices.Contains(shared, path) {
+					users[name] = append(users[name], "harness."+user)
+				}
 			}
 		}
 	}

@@ -17,6 +17,22 @@ func TestVirtualTestsAreFoundThroughHelpers(t *testing.T) {
 	}
 }
 
+func TestVirtualTestsAreFoundThroughAHarness(t *testing.T) {
+	got, err := virtualTests("../../../gossip/internal/clustertest/lifecycle")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, virtual := range map[string]bool{
+		"TestForceLeave":                   true, // through harness.InVirtualTime
+		"TestConfirmMajority":              true, // through a function of the harness that calls it
+		"TestClusterJoinsDetectsAndLeaves": false,
+	} {
+		if slices.Contains(got, name) != virtual {
+			t.Errorf("%s was found: %t, want %t", name, !virtual, virtual)
+		}
+	}
+}
+
 var failure = regexp.MustCompile(`(?s)(trace \w+ at [^\n]*, collected: true).*replay with: ([^\n]*).*failed: TestFails\n`)
 
 // shell runs a command that needs the seeded runtime in the module's root.

@@ -28,6 +28,9 @@ const internal = module + "/cmd/heartbeat/internal"
 // nodes, so whoever must not import package gossip may still import it.
 const usertext = module + "/gossip/usertext"
 
+// clustertest has the tests of whole clusters and their harness. No rule about the library applies to it.
+const clustertest = module + "/gossip/internal/clustertest"
+
 type pkg struct {
 	ImportPath string
 	Imports    []string // direct
@@ -35,7 +38,8 @@ type pkg struct {
 	Standard   bool
 }
 
-// list returns the module's packages, without their tests.
+// list returns the module's packages, without their tests and without clustertest. A package that imports clustertest
+// links the simulator, which TestImports forbids.
 func list(t *testing.T) []pkg {
 	t.Helper()
 	cmd := exec.Command("go", "list", "-json=ImportPath,Imports,Deps,Standard", module+"/...")
@@ -52,7 +56,9 @@ func list(t *testing.T) []pkg {
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		pkgs = append(pkgs, p)
+		if !under(p.ImportPath, clustertest) {
+			pkgs = append(pkgs, p)
+		}
 	}
 	return pkgs
 }
