@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"heartbeat/simulator/internal/overview"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/scenario"
@@ -154,5 +155,5 @@ func alignTimelines(e *Experiment, arms []Arm, done []result.Arm) error {
 		}
 		scenarios, results = append(scenarios, exp.Scenario), append(results, done[i].Result)
 	}
-	return setTimelines(scenarios, results...)
+	return overview.SetTimelines(scenarios, results...)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"heartbeat/membership"
+	"heartbeat/simulator/internal/overview"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/oracle/result"
 	"heartbeat/simulator/oracle/trace"
@@ -474,7 +475,7 @@ func TestFaultLinesAgreeWithTheTrace(t *testing.T) {
 			if run.Convergence.Settled.Never() {
 				return
 			}
-			before, err := faultLines(shorter, []oracle.RunResult{run})
+			before, err := overview.FaultLines(shorter, []oracle.RunResult{run})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -518,7 +519,7 @@ func checkRows(t *testing.T, sc *scenario.Scenario, line result.Fault, sides map
 	for _, side := range []int{0, 3, 1, 2} {
 		s := sides[[2]int{step, side}]
 		only := func(nodes oracle.NodeSet) int {
-			named := side != 2 || shortName(sc, nodes.Nodes()) != ""
+			named := side != 2 || overview.ShortName(sc, nodes.Nodes()) != ""
 			if named && nodes == s.Subjects {
 				return 0
 			}
@@ -611,7 +612,7 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 		check(judge.Observe(saw(tt.back, membership.ChangeJoined)))
 		run, err := judge.Finish()
 		check(err)
-		lines, err := faultLines(e.Scenario, []oracle.RunResult{run})
+		lines, err := overview.FaultLines(e.Scenario, []oracle.RunResult{run})
 		check(err)
 		row := lines[0].Rows[0]
 		if row.ViewOf+" by "+row.SeenBy != tt.view || row.FailedBy != tt.by || row.Back.Max != tt.backAfter || lines[0].Running != tt.running {
@@ -619,14 +620,6 @@ func TestFaultLinesOfRecoveries(t *testing.T) {
 		}
 		if cuts := int(tt.back-1)/20 + 1; tt.timeline == flap && row.Failed.In != cuts {
 			t.Errorf("failed until %d s, but in %d cuts, want %d", tt.back, row.Failed.In, cuts)
-		}
-	}
-}
-
-func TestMedianOfRuns(t *testing.T) {
-	for want, runs := range map[oracle.Number][]oracle.Number{5: {5}, 6: {7, 5}, 7: {9, 5, 7}} {
-		if got := (&timeSum{medians: runs}).times().Median; got != want {
-			t.Errorf("the median of %v is %v, want %v", runs, got, want)
 		}
 	}
 }

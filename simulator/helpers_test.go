@@ -1,11 +1,14 @@
 package simulator
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
 	"heartbeat/simulator/oracle"
 )
+
+var never = oracle.Number(math.Inf(1))
 
 // counting counts what a Progress is told.
 type counting struct {

@@ -18,6 +18,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/simulator/engine"
 	"heartbeat/simulator/engine/virtual"
+	"heartbeat/simulator/internal/overview"
 	"heartbeat/simulator/internal/replay"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/oracle/result"
@@ -118,24 +119,16 @@ func Run(ctx context.Context, e *Experiment, opts Options) (*result.Result, erro
 			res.Checks[i] = oracle.Outcome{Expected: expected.String(), Text: "Not measured: memberlist alone has no services, leads or sessions."}
 		} else if !res.Checks[i].Holds && res.Summary.BrokenOff == 0 && len(res.Runs) > 0 {
 			res.Checks[i].Vary = e.vary(&expected, res)
-		} else if why := whyUntested(e.Scenario, &expected, res.Runs); why != "" && res.Checks[i].Holds {
+		} else if why := oracle.WhyUntested(e.Scenario, &expected, res.Runs); why != "" && res.Checks[i].Holds {
 			res.Checks[i].Untested, res.Checks[i].Text = true, "Not tested: "+why+"."
 		}
-		res.Checks[i].Measure = measureOf(&expected)
+		res.Checks[i].Measure = oracle.MeasureOf(&expected)
 	}
 	markInconclusive(e.Scenario.Expect, res)
 	if ctx.Err() != nil {
 		err = nil
 	}
-	return res, cmp.Or(err, addOverview(e.Scenario, res))
-}
-
-// addOverview adds the table of faults and the timeline to a result that has its checks.
-func addOverview(sc *scenario.Scenario, res *result.Result) (err error) {
-	if res.Faults, err = faultLines(sc, res.Runs); err != nil {
-		return err
-	}
-	return setTimelines([]*scenario.Scenario{sc}, res)
+	return res, cmp.Or(err, overview.Add(e.Scenario, res))
 }
 
 // describe fills in what is known before the first run.

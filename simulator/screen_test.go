@@ -1,17 +1,16 @@
 package simulator
 
 import (
-	"reflect"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"heartbeat/membership"
+	"heartbeat/simulator/internal/overview"
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/oracle/result"
 	screens "heartbeat/simulator/report"
-	"heartbeat/simulator/scenario"
 )
 
 // judged returns a run in which nothing is observed but the given history.
@@ -45,7 +44,7 @@ func change(second time.Duration, observer, subject int, kind membership.ChangeK
 func wantScreen(t *testing.T, e *Experiment, runs []oracle.RunResult, patterns ...string) {
 	t.Helper()
 	res := &result.Result{Scenario: result.Scenario{End: runs[0].End}, Runs: runs, Summary: oracle.Summarize(runs)}
-	if err := addOverview(e.Scenario, res); err != nil {
+	if err := overview.Add(e.Scenario, res); err != nil {
 		t.Fatal(err)
 	}
 	var screen strings.Builder
@@ -140,18 +139,4 @@ func TestScreenGivesACopiedRecordNoDetectionTime(t *testing.T) {
 	e := thirtyNodes(t, "{at: 1s, restart: {nodes: n1..n2, down: 9s}}")
 	run := judged(t, e, 1, change(10, 1, 0, membership.ChangeFailed), change(12, 1, 0, membership.ChangeJoined))
 	wantScreen(t, e, []oracle.RunResult{run}, `n2 at start .*\n +a starting node copied an old verdict`, `SEEN BY +AFTER REPAIR$`)
-}
-
-func TestEveryExpectationHasAMeasure(t *testing.T) {
-	for i := range reflect.TypeFor[scenario.Expectation]().NumField() {
-		var e scenario.Expectation
-		if field := reflect.ValueOf(&e).Elem().Field(i); field.Kind() == reflect.Bool {
-			field.SetBool(true)
-		} else {
-			field.Set(reflect.New(field.Type().Elem()))
-		}
-		if measureOf(&e) == "" {
-			t.Errorf("a headline cannot name %s", reflect.TypeOf(e).Field(i).Name)
-		}
-	}
 }

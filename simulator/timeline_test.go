@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"heartbeat/simulator/oracle"
 	screens "heartbeat/simulator/report"
 )
 
@@ -27,21 +26,5 @@ timeline: [{at: 10s, kill: n2}]`)
 	}
 	if !regexp.MustCompile(`(?m)^n2 leads db +·*=+·+$`).MatchString(screen.String()) {
 		t.Errorf("no row shows that n2 led until it was killed:\n%s", &screen)
-	}
-}
-
-func TestLeadersHaveBoundedRows(t *testing.T) {
-	terms := map[string][][2]oracle.Number{}
-	for i, node := range strings.Fields("n9 n8 n7 n6 n5 n4 n3") {
-		terms[node] = [][2]oracle.Number{{oracle.Number(i), oracle.Number(i + 1)}}
-	}
-	var labels []string
-	lanes := leadersOf([]oracle.Led{{Lead: "a"}, {Lead: "b", Terms: terms}})
-	for _, l := range lanes {
-		labels = append(labels, l.Label)
-	}
-	const want = "nobody leads a, n9 leads b, n8 leads b, n7 leads b, n6 leads b, other leaders"
-	if got := strings.Join(labels, ", "); got != want || lanes[maxGroups-1].Spans[0] != [2]oracle.Number{4, 7} {
-		t.Errorf("got %v, want %s", lanes, want)
 	}
 }

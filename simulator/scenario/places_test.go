@@ -36,7 +36,7 @@ var (
 			todo: "add it to the list, or to Step.change instead if it stops or starts nodes"},
 		{file: "scenario/resolve.go", function: "occur",
 			todo: "fill in its Fault: with r.link or r.partition if it affects links, or with a FaultKind of plan.go"},
-		{file: "untested.go", function: "whyUntested", helper: "cutsLinks",
+		{file: "oracle/untested.go", function: "WhyUntested", helper: "cutsLinks",
 			todo:   "add it to held if it pauses or slows a node, or to cutsLinks if it cuts links",
 			exempt: []string{"Unwell"}},
 	}

@@ -78,7 +78,7 @@ func TestGroupsOfTheBinaryAreLayers(t *testing.T) {
 func TestStagesOfTheSimulatorAreLayers(t *testing.T) {
 	checkLayers(t, module+"/simulator", map[string][]string{
 		"cmd":        {"", "internal"},
-		"":           {"scenario", "engine", "oracle", "internal"},
+		"":           {"scenario", "engine", "oracle", "internal", "internal/overview"},
 		"scenario":   nil,
 		"engine":     {"scenario", "inject", "internal"},
 		"inject":     {"internal"},
@@ -87,13 +87,20 @@ func TestStagesOfTheSimulatorAreLayers(t *testing.T) {
 		"gossiptest": {"engine"},
 		"testtier":   nil,
 		"internal":   nil,
+
+		"internal/overview": {"scenario", "oracle"},
 	})
 }
 
-// checkLayers requires that each directory of a tree imports only the listed ones of the others.
+// checkLayers requires that each directory of a tree imports only the listed ones of the others. A package that
+// has an entry of its own does not belong to its directory.
 func checkLayers(t *testing.T, tree string, mayImport map[string][]string) {
 	group := func(path string) (string, bool) {
 		rest, ok := strings.CutPrefix(path+"/", tree+"/")
+		own := strings.TrimSuffix(rest, "/")
+		if _, listed := mayImport[own]; listed {
+			return own, ok
+		}
 		name, _, _ := strings.Cut(rest, "/")
 		return name, ok
 	}

@@ -1,4 +1,4 @@
-package simulator
+package overview
 
 import (
 	"cmp"
@@ -79,8 +79,8 @@ func worstSeed(results []*result.Result) (seed uint64, found bool) {
 	return seed, worst != nil
 }
 
-// setTimelines gives all results a timeline of the same seed, if they share one. Result i is of scenario i.
-func setTimelines(scenarios []*scenario.Scenario, results ...*result.Result) (err error) {
+// SetTimelines gives all results a timeline of the same seed, if they share one. Result i is of scenario i.
+func SetTimelines(scenarios []*scenario.Scenario, results ...*result.Result) (err error) {
 	seed, found := worstSeed(results)
 	if !found {
 		return nil
@@ -218,7 +218,7 @@ func groupsOf(sc *scenario.Scenario, heat oracle.Heat, faultsOf []string) []resu
 		g.AllUnreachable, g.AllFailed = common(unreachable, nodes), common(failed, nodes)
 		spared := !slices.ContainsFunc(nodes, func(node int) bool { return hit(faultsOf[node]) })
 		if spared && slices.ContainsFunc(faultsOf, hit) {
-			g.Name = cmp.Or(shortName(sc, nodes), fmt.Sprintf("%d of %s", len(nodes), theRest))
+			g.Name = cmp.Or(ShortName(sc, nodes), fmt.Sprintf("%d of %s", len(nodes), theRest))
 		}
 	}
 	return groups

@@ -1,4 +1,4 @@
-package simulator
+package overview
 
 import (
 	"cmp"
@@ -19,8 +19,8 @@ const (
 	theBystanders = "bystanders"
 )
 
-// shortName says exactly which nodes a group has. It is empty if that takes too much room.
-func shortName(sc *scenario.Scenario, nodes []int) string {
+// ShortName says exactly which nodes a group has. It is empty if that takes too much room.
+func ShortName(sc *scenario.Scenario, nodes []int) string {
 	withoutZones := &scenario.Scenario{Cluster: sc.Cluster}
 	for _, name := range []string{withoutZones.GroupName(nodes), sc.GroupName(nodes)} {
 		if len(name) <= maxNameWidth {
@@ -32,7 +32,7 @@ func shortName(sc *scenario.Scenario, nodes []int) string {
 
 // groupName falls back on the number of the nodes.
 func groupName(sc *scenario.Scenario, nodes []int) string {
-	if name := shortName(sc, nodes); name != "" || len(nodes) == 0 {
+	if name := ShortName(sc, nodes); name != "" || len(nodes) == 0 {
 		return name
 	}
 	for name, zone := range sc.Zones {
@@ -96,7 +96,7 @@ func (r roles) names(sc *scenario.Scenario, victims, others []int) (ofVictims, o
 	both := union(victims, others)
 	complement := len(both) == len(victims)+len(others) && len(union(both, r.down)) == sc.Cluster.Nodes
 	unwieldy := len(others) > len(victims) && len(ofOthers) > len(theRest)
-	unwieldy = unwieldy || shortName(sc, others) == ""
+	unwieldy = unwieldy || ShortName(sc, others) == ""
 	if complement && unwieldy {
 		ofOthers = theRest
 	}

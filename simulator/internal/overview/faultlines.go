@@ -1,4 +1,4 @@
-package simulator
+package overview
 
 import (
 	"cmp"
@@ -18,8 +18,8 @@ func finished(runs []oracle.RunResult) []oracle.RunResult {
 	return slices.DeleteFunc(slices.Clone(runs), func(r oracle.RunResult) bool { return r.BrokenOff != "" })
 }
 
-// faultLines says what each fault led to, in the order of time. Steps with the same fault share a line.
-func faultLines(sc *scenario.Scenario, runs []oracle.RunResult) (lines []result.Fault, err error) {
+// FaultLines says what each fault led to, in the order of time. Steps with the same fault share a line.
+func FaultLines(sc *scenario.Scenario, runs []oracle.RunResult) (lines []result.Fault, err error) {
 	if runs = finished(runs); len(runs) == 0 {
 		return nil, nil
 	}
@@ -148,8 +148,8 @@ func fill(sc *scenario.Scenario, line *result.Fault, runs []oracle.RunResult, no
 	if nodes.drawn != "" {
 		victims.SeenBy, reverse.ViewOf = theRest, theRest
 	}
-	bystanders.ViewOf = cmp.Or(shortName(sc, bystanders.subjects), theBystanders)
-	bystanders.SeenBy = cmp.Or(shortName(sc, bystanders.observers), theBystanders)
+	bystanders.ViewOf = cmp.Or(ShortName(sc, bystanders.subjects), theBystanders)
+	bystanders.SeenBy = cmp.Or(ShortName(sc, bystanders.observers), theBystanders)
 	bystanders.size = len(bystanders.subjects)
 	if bystanders.ViewOf == theBystanders {
 		bystanders.size = sc.Cluster.Nodes

@@ -1,9 +1,9 @@
-package simulator
+package oracle
 
 import "heartbeat/simulator/scenario"
 
-// measureOf names what an expectation bounds, for the headline of a result that misses it.
-func measureOf(e *scenario.Expectation) string {
+// MeasureOf names what an expectation bounds, for the headline of a result that misses it.
+func MeasureOf(e *scenario.Expectation) string {
 	switch {
 	case e.FalseAlarms != nil:
 		return "false positives"
