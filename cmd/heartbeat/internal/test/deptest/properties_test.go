@@ -9,7 +9,7 @@ import (
 )
 
 func TestPropertiesHaveAFixedSeed(t *testing.T) {
-	cmd := exec.Command("go", "list", "-f", "{{.Dir}}\t{{.TestImports}}{{.XTestImports}}", module+"/...")
+	cmd := exec.Command("go", "list", "-tags=system", "-f", "{{.Dir}}\t{{.TestImports}}{{.XTestImports}}", module+"/...")
 	cmd.Dir = root(t)
 	out, err := cmd.Output()
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build system
+
 package deptest
 
 import (
@@ -23,9 +25,10 @@ func TestCompilesOnOtherSystems(t *testing.T) {
 			loaded, err := packages.Load(&packages.Config{
 				Mode: packages.NeedName | packages.NeedFiles | packages.NeedCompiledGoFiles | packages.NeedImports | packages.NeedDeps |
 					packages.NeedTypes | packages.NeedTypesSizes,
-				Dir:   root(t),
-				Env:   append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
-				Tests: true,
+				Dir:        root(t),
+				Env:        append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
+				Tests:      true,
+				BuildFlags: []string{"-tags=system"},
 			}, "./...")
 			if err != nil {
 				t.Fatal(err)

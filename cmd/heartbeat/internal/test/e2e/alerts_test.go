@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -72,35 +71,6 @@ func (c *monitoredCluster) register(a *agent, service, host string, down *atomic
 		None: "all", Name: service, Port: ln.Addr().(*net.TCPAddr).Port, Checks: []httpapi.ServiceCheck{{HTTP: server.URL, Every: "1s"}},
 	}); err != nil {
 		c.t.Fatal(err)
-	}
-}
-
-// keepRunning starts a command against the agent, and returns a function that stops it with a signal.
-func (a *agent) keepRunning(args ...string) (stop func(os.Signal)) {
-	cmd := exec.Command(program, append([]string{"--address", a.api}, args...)...)
-	if err := cmd.Start(); err != nil {
-		a.t.Fatal(err)
-	}
-	stop = func(sig os.Signal) {
-		_ = cmd.Process.Signal(sig) // it may have exited
-		_ = cmd.Wait()
-	}
-	a.t.Cleanup(func() { stop(os.Kill) })
-	return stop
-}
-
-func (a *agent) restart(meanwhile func()) {
-	if err := a.stop(); err != nil {
-		a.t.Fatal(err)
-	}
-	meanwhile()
-	a.start()
-}
-
-func (a *agent) shows(text string, args ...string) func() error {
-	return func() error {
-		out, _, _ := heartbeat(a.t, nil, append(args, "--address", a.api)...)
-		return contains(out, text)
 	}
 }
 

@@ -481,3 +481,39 @@ func (a *agent) hasSnapshotOf(others int) bool {
 	data, err := os.ReadFile(filepath.Join(a.home, "members.snapshot"))
 	return err == nil && strings.Count(string(data), `"name":`) == others
 }
+
+// keepRunning starts a command against the agent, and returns a function that stops it with a signal.
+func (a *agent) keepRunning(args ...string) (stop func(os.Signal)) {
+	cmd := exec.Command(program, append([]string{"--address", a.api}, args...)...)
+	if err := cmd.Start(); err != nil {
+		a.t.Fatal(err)
+	}
+	stop = func(sig os.Signal) {
+		_ = cmd.Process.Signal(sig) // it may have exited
+		_ = cmd.Wait()
+	}
+	a.t.Cleanup(func() { stop(os.Kill) })
+	return stop
+}
+
+func (a *agent) restart(meanwhile func()) {
+	if err := a.stop(); err != nil {
+		a.t.Fatal(err)
+	}
+	meanwhile()
+	a.start()
+}
+
+func (a *agent) shows(text string, args ...string) func() error {
+	return func() error {
+		out, _, _ := heartbeat(a.t, nil, append(args, "--address", a.api)...)
+		return contains(out, text)
+	}
+}
+
+func touch(t *testing.T, path string) {
+	t.Helper()
+	if err := os.WriteFile(path, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+}

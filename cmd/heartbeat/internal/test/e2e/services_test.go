@@ -179,13 +179,6 @@ func TestServicesThatBreak(t *testing.T) {
 	}
 }
 
-func touch(t *testing.T, path string) {
-	t.Helper()
-	if err := os.WriteFile(path, nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // await waits until the one instance of a service serves, or does not, as all agents see
 // it. It returns how long that took, and why the first of them says it is so.
 func await(t *testing.T, agents []*agent, service string, serving bool) (took time.Duration, reason string) {

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
@@ -164,16 +164,6 @@ func (p *simulated) logs() string {
 		out = err.Error()
 	}
 	return "--- logs ---\n" + out
-}
-
-func exitCode(err error) int {
-	if err == nil {
-		return 0
-	}
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return exit.ExitCode()
-	}
-	return -1
 }
 
 // processes are the first processes of the project's containers.
