@@ -9,15 +9,24 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
-var removalRuns = flag.Int("removal.runs", 300, "seeds of TestRemovalsLeaveOneMajority")
+var removalRuns = flag.Int("removal.runs", 300, "seeds of TestRemovalsOverSeeds")
 
 // TestRemovalsLeaveOneMajority moves real cores between sides while they remove and admit members. Failure detection
 // is instant, so that only the rules of the majority are tested. A split can change at every message of a proposal.
-func TestRemovalsLeaveOneMajority(t *testing.T) {
+func TestRemovalsLeaveOneMajority(t *testing.T) { runRemovals(t, 12) }
+
+func TestRemovalsOverSeeds(t *testing.T) {
+	testtier.System(t)
+	runRemovals(t, *removalRuns)
+}
+
+func runRemovals(t *testing.T, runs int) {
 	confirmed, readmitted := 0, 0
-	for seed := range *removalRuns {
+	for seed := range runs {
 		s := &sides{t: t, seed: seed, rand: rand.New(rand.NewPCG(uint64(seed), 1)), now: epoch}
 		s.run()
 		for _, e := range s.hosts[0].core.Removals() {
@@ -27,8 +36,8 @@ func TestRemovalsLeaveOneMajority(t *testing.T) {
 			}
 		}
 	}
-	if confirmed < *removalRuns || readmitted < *removalRuns/2 {
-		t.Errorf("%d runs had only %d removals, and %d returns after one", *removalRuns, confirmed, readmitted)
+	if confirmed < runs || readmitted < runs/2 {
+		t.Errorf("%d runs had only %d removals, and %d returns after one", runs, confirmed, readmitted)
 	}
 }
 

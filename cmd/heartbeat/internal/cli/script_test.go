@@ -139,9 +139,8 @@ func waitFor(ts *testscript.TestScript, pattern string, command []string) string
 
 func poll(ts *testscript.TestScript, done func() (bool, string)) {
 	deadline := time.Now().Add(scriptPatience)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for {
+		began := time.Now()
 		ok, last := done()
 		if ok {
 			return
@@ -149,7 +148,8 @@ func poll(ts *testscript.TestScript, done func() (bool, string)) {
 		if time.Now().After(deadline) {
 			ts.Fatalf("not within %v; the last answer was:\n%s", scriptPatience, last)
 		}
-		<-tick.C
+		// Most checks start a process. At a fixed short interval, each waiting script would occupy a core.
+		time.Sleep(min(20*time.Millisecond+10*time.Since(began), 500*time.Millisecond))
 	}
 }
 

@@ -38,10 +38,16 @@ type pkg struct {
 	Standard   bool
 }
 
+// listed caches the result of list, because each call of the go command costs half a second.
+var listed []pkg
+
 // list returns the module's packages, without their tests and without clustertest. A package that imports clustertest
 // links the simulator, which TestImports forbids.
 func list(t *testing.T) []pkg {
 	t.Helper()
+	if listed != nil {
+		return listed
+	}
 	cmd := exec.Command("go", "list", "-json=ImportPath,Imports,Deps,Standard", module+"/...")
 	cmd.Dir = root(t)
 	out, err := cmd.Output()
@@ -60,6 +66,7 @@ func list(t *testing.T) []pkg {
 			pkgs = append(pkgs, p)
 		}
 	}
+	listed = pkgs
 	return pkgs
 }
 

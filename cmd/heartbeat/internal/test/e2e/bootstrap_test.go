@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
@@ -9,10 +9,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // The setting bootstraps the voters once. The same configuration on wiped hosts must not do it again.
 func TestVotersAreBootstrappedOnce(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	start := func(permit bool) []*agent {
 		var agents []*agent

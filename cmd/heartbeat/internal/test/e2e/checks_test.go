@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
@@ -27,6 +27,7 @@ func writeService(t *testing.T, definition string) (setting string) {
 }
 
 func TestCheckOutputStaysOnItsHost(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	const secret = "made-up-7f3a9c" // it has no label, and the script assembles it
 	n1 := newAgent(t, "n1", "LOG_LEVEL=debug",
@@ -81,6 +82,7 @@ func openPort(t *testing.T) string {
 }
 
 func TestMonitorPrintsRecentLines(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	a := newAgent(t, "n1")
 	a.start()

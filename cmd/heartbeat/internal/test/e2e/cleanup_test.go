@@ -1,10 +1,15 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
-import "testing"
+import (
+	"testing"
+
+	"heartbeat/simulator/testtier"
+)
 
 func TestMinorityForcesOutOnlyNamedMembers(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 3)
 	n1 := agents[0]

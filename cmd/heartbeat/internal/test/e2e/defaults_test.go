@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"heartbeat/cmd/heartbeat/internal/test/testport"
+	"heartbeat/simulator/testtier"
 )
 
 // command runs the command line against the agent, and returns all that it printed.
@@ -159,6 +160,7 @@ func TestChangesSurviveARestartByDefault(t *testing.T) {
 }
 
 func TestReplacedKeyringIsReported(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	ring := keyring(t)
 	old, err := os.ReadFile(ring)
@@ -179,6 +181,7 @@ func TestReplacedKeyringIsReported(t *testing.T) {
 }
 
 func TestSecondAgentIsToldWhichKeyToUse(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	for _, firsts := range []string{"", "none", keyring(t)} {
 		first := newAgent(t, "first", "ENCRYPTION_KEYRING="+firsts)

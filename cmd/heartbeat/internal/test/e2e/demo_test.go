@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // leftovers lists what a demo in that temporary directory has left behind:
@@ -35,6 +37,7 @@ func leftovers(t *testing.T, tmp string) []string {
 }
 
 func TestDemo(t *testing.T) {
+	testtier.System(t)
 	tmp := t.TempDir()
 	out, errs, status := heartbeat(t, []string{"TMPDIR=" + tmp}, "demo")
 	if status != 0 {

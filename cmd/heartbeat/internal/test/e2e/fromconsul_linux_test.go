@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -10,9 +12,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 func TestConvertedDirectoryKeepsASlowServerHealthy(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	slow := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		time.Sleep(300 * time.Millisecond) // longer than the interval
@@ -43,6 +48,7 @@ services = [{
 }
 
 func TestConversionLimits(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	const service, check = "service { name = \"a\" }\n", "check { service_id = \"a\", ttl = \"1s\" }\n"
 	for services, want := range map[int]string{4000: "more than 512 services", 513: "more than 512 services", 512: "limit of 16"} {
@@ -54,6 +60,7 @@ func TestConversionLimits(t *testing.T) {
 }
 
 func TestEveryConsulIDDeregisters(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	socket := filepath.Join(t.TempDir(), "c.sock")
 	a := newAgent(t, "n1", "CONSUL_ADDRESS=unix:"+socket)

@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -41,6 +43,7 @@ func (a *agent) obey() {
 }
 
 func TestCommandOfStatusEndsTheWaitOfALoneNode(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents, addrs := webHosts(t, 5)
 	startWithSeeds(t, agents, addrs[:1])

@@ -14,9 +14,11 @@ import (
 	"testing"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 func TestHistoryTellsOfAFailoverAfterACrash(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 2)
 	n1, n2 := agents[0], agents[1]

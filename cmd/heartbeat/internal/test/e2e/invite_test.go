@@ -14,6 +14,7 @@ import (
 
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/gossip"
+	"heartbeat/simulator/testtier"
 )
 
 // newHost prepares an agent with the default keyring that shares no file with another.
@@ -202,6 +203,7 @@ func TestPortAnswersAsBeforeWithoutAnInvitation(t *testing.T) {
 }
 
 func TestRebuiltHostIsReportedAndRepaired(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	for _, cluster := range []string{"", "shop"} {
 		t.Run("cluster="+cluster, func(t *testing.T) {
@@ -244,6 +246,7 @@ func TestRebuiltHostIsReportedAndRepaired(t *testing.T) {
 }
 
 func TestInvitationTakesNoMemberFromItsCluster(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	n1, n2, other := newHost(t, "n1"), newHost(t, "n2"), newHost(t, "other")
 	n1.start()
@@ -298,6 +301,7 @@ func TestNodeThatHasLeftInvitesWithANewKey(t *testing.T) {
 }
 
 func TestJoinRefusesToMoveAVoter(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	n1, voter := newHost(t, "n1"), newHost(t, "voter")
 	n1.start()

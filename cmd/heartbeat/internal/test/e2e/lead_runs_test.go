@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 func TestScheduledRunsStartOnlyInTheirTime(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	a := voter(t, "3s")
 	id := func(d time.Duration) string { return time.Now().Add(d).UTC().Format(time.RFC3339) }
@@ -41,6 +43,7 @@ func TestScheduledRunsStartOnlyInTheirTime(t *testing.T) {
 }
 
 func TestJobOutlastsAnUnusedGrant(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	a := voter(t, "5s")
 	gone := lead(t, a, "echo x >> began; exec sleep 600")
@@ -50,6 +53,7 @@ func TestJobOutlastsAnUnusedGrant(t *testing.T) {
 }
 
 func TestVotersWithADeadMajorityAreRefused(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 3)
 	voters := func(args ...string) (string, int) {

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // followEvents runs `heartbeat events` from the agent's first event until the test ends.
@@ -25,6 +27,7 @@ func followEvents(t *testing.T, a *agent, args ...string) *syncBuffer {
 }
 
 func TestFailoverIsAnEvent(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 2)
 	n1, n2 := agents[0], agents[1]

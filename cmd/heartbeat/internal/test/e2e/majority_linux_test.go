@@ -1,3 +1,5 @@
+//go:build system
+
 package e2e
 
 import (
@@ -168,6 +170,7 @@ func TestDeclaredHookResumes(t *testing.T) {
 }
 
 func TestOnlyASignalLeavesAMemberExpectedBack(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 3)
 	n1 := agents[0]

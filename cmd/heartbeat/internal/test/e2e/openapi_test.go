@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
@@ -20,11 +20,14 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/legacy"
+
+	"heartbeat/simulator/testtier"
 )
 
 // TestResponsesMatchOpenAPI calls every operation of the published document on real agents, and validates requests,
 // responses and streamed events. Lists are read both empty and filled, because an empty one is easily sent as null.
 func TestResponsesMatchOpenAPI(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	keyring := filepath.Join(t.TempDir(), "keyring.json")
 	if _, problem, status := heartbeat(t, nil, "keygen", "--keyring", keyring); status != 0 {

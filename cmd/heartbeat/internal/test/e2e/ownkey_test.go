@@ -13,6 +13,7 @@ import (
 	"heartbeat/cmd/heartbeat/internal/config"
 	"heartbeat/cmd/heartbeat/internal/test/envtest"
 	"heartbeat/cmd/heartbeat/internal/test/testport"
+	"heartbeat/simulator/testtier"
 )
 
 // newNeighbor prepares an agent with the default keyring, as a user would on the host of the test's other neighbors.
@@ -21,6 +22,7 @@ func newNeighbor(t *testing.T, name string, env ...string) *agent {
 }
 
 func TestNeighborsNeedNoInvitation(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	port := testport.Reserve(t, "127.0.0.1")
 	seed := fmt.Sprint("127.0.0.1:", port)
@@ -44,6 +46,7 @@ func TestNeighborsNeedNoInvitation(t *testing.T) {
 }
 
 func TestNeighborsThatAreEachOthersSeedsGetOneKey(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	var seeds []string
 	var agents []*agent
@@ -64,6 +67,7 @@ func TestNeighborsThatAreEachOthersSeedsGetOneKey(t *testing.T) {
 }
 
 func TestGivenKeyringIsNotCopied(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	n1 := newAgent(t, "n1", "ENCRYPTION_KEYRING="+keyring(t), "DATA_DIR=")
 	n2 := newNeighbor(t, "n2", "CLUSTER_SEEDS="+n1.start().Advertise)
@@ -83,6 +87,7 @@ func TestGivenKeyringIsNotCopied(t *testing.T) {
 }
 
 func TestEveryFounderHasAKeyOfItsOwn(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	shared := filepath.Join(envtest.StateHome(t), "heartbeat", "shared-keyring.json")
 	if err := os.MkdirAll(filepath.Dir(shared), 0o700); err != nil {
@@ -112,6 +117,7 @@ func TestEveryFounderHasAKeyOfItsOwn(t *testing.T) {
 }
 
 func TestCopyOfAnImageGetsANewKey(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	original := newHost(t, "n1")
 	copyKeepsKey := func() bool {
@@ -142,6 +148,7 @@ func TestCopyOfAnImageGetsANewKey(t *testing.T) {
 }
 
 func TestOwnKeySurvivesAVolumeMount(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	a := newHost(t, "n1")
 	a.start()
@@ -166,6 +173,7 @@ func TestOwnKeySurvivesAVolumeMount(t *testing.T) {
 }
 
 func TestRenamedNodeReportsItsLostDrain(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	services := t.TempDir()
 	if err := os.WriteFile(filepath.Join(services, "web.yaml"), []byte("{name: web, port: 8080}"), 0o600); err != nil {

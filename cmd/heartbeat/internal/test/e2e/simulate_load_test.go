@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
@@ -6,10 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // The default measurement takes minutes, but its first answer must not.
 func TestLoadAnswersEarly(t *testing.T) {
+	testtier.System(t)
 	cmd := exec.Command(program, "simulate", "load")
 	var out syncBuffer
 	cmd.Stdout = &out

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // directory creates a directory with these files, which no other user can change.
@@ -29,6 +31,7 @@ func directory(t *testing.T, files map[string]string) string {
 const loopbackConfig = "network: {bind: 127.0.0.1}\n"
 
 func TestConfigCheckOfTasks(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	job := func(schedule string) string { return `jobs: {a: {command: ["true"], schedule: "` + schedule + `"}}` }
 	for _, c := range []struct {
@@ -64,6 +67,7 @@ func TestConfigCheckOfTasks(t *testing.T) {
 
 // The package's script runs with its paths moved into a directory, and with systemd's commands printing their arguments.
 func TestPackageUpgradeChecksTasks(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	script, err := os.ReadFile("../../../../../scripts/package/postinstall.sh")
 	if err != nil {
@@ -86,6 +90,7 @@ func TestPackageUpgradeChecksTasks(t *testing.T) {
 }
 
 func TestJobHostsAreComparedByRunTimes(t *testing.T) {
+	testtier.System(t)
 	// A zone file with one offset, so that the test needs no tzdata.
 	zone := append([]byte("TZif"), make([]byte, 32)...)
 	for _, word := range []uint32{1, 4, 9 * 3600} { // types, bytes of names, and the offset

@@ -64,6 +64,7 @@ func TestWhySaysWhatHasTheAddressNow(t *testing.T) {
 }
 
 func TestWhyShowsThatAnotherHostHasTheName(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 3)
 	former := killLast(t, agents)
@@ -74,6 +75,7 @@ func TestWhyShowsThatAnotherHostHasTheName(t *testing.T) {
 }
 
 func TestNamesThatDifferInCaseAreReported(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	lower := newAgent(t, "db")
 	newAgent(t, "DB", "CLUSTER_SEEDS="+lower.start().Advertise).start()
@@ -117,6 +119,7 @@ func TestStrangersPacketsAreNotThoseOfADeadMember(t *testing.T) {
 
 // The probe of a silent member takes longer than the timeout.
 func TestShortTimeoutDoesNotBlameTheAgent(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 3, "VERDICT_STALL=10m")
 	n1 := agents[0]
