@@ -116,7 +116,9 @@ func (n apiNode) Join(ctx context.Context, seeds []string) (gossip.JoinResult, e
 	if s := n.agent.opts.Settings; s.OwnKeyring && n.View().Len() == 1 {
 		n.agent.takeNeighborsKey(ctx, localSeeds(ctx, seeds, s.Gossip.Port))
 	}
-	return n.Node.Join(ctx, seeds)
+	result, err := n.Node.Join(ctx, seeds)
+	n.agent.noteJoined(result)
+	return result, err
 }
 
 func newAPI(a *agent, l listeners, sec secrets) (*api, error) {

@@ -42,7 +42,8 @@ type invited struct {
 	Redeemed []string `json:"redeemed,omitempty"`
 	// Ticket is that of an exchange that is not finished.
 	Ticket string `json:"ticket,omitempty"`
-	// LeftKey is the ID of the key of a cluster that the node has left with `heartbeat leave`.
+	// LeftKey is the ID of the key of a cluster that the node has left with `heartbeat leave`, and has not been asked
+	// to join again.
 	LeftKey string `json:"left_key,omitempty"`
 }
 

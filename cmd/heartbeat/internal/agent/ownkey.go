@@ -5,13 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"time"
 
 	"github.com/rs/zerolog"
 
 	"heartbeat/cmd/heartbeat/internal/config"
-	"heartbeat/gossip"
-	"heartbeat/membership"
 )
 
 // tendOwnKeyring undoes what copying or mounting the data directory has done to the default keyring.
@@ -51,48 +48,4 @@ func HasKeyOfImage(dataDir, name string) bool {
 	// A cloned disk may keep the machine's ID. It then shows only in a new name together with a new address.
 	renamed := len(last.Names) > 0 && !differsByDomain(last.Names[0].Node, name)
 	return last.Place != placeOf(dataDir) || (renamed && !isOnThisHost(last.Addr.Addr()))
-}
-
-// A node that has left its cluster keeps the key, because it may join again. But its first invitation makes it the
-// founder of another cluster, whose hosts must not get the key of the former one.
-
-func noteLeftKey(dataDir string, ring *gossip.Keyring) error {
-	if !readSavedMembers(dataDir).leftForGood() { // an invited or cloned host has the key before it has met a member
-		return nil
-	}
-	record := readInvited(dataDir)
-	record.LeftKey = ring.List()[0].ID
-	return record.save(dataDir)
-}
-
-// hasMetMember ignores the records that the node has restored from its last run, which have no incarnation.
-func hasMetMember(view *membership.View) bool {
-	for m := range view.All() {
-		if !m.Local && m.Incarnation > 0 {
-			return true
-		}
-	}
-	return reachesMember(view)
-}
-
-// invite implements httpapi.ServerConfig.Invite.
-func (a *agent) invite(uses int, life time.Duration) (gossip.Invitation, error) {
-	s, ring := a.opts.Settings, a.node.Keyring()
-	founds := s.OwnKeyring && len(a.known) == 0 && !hasMetMember(a.node.View())
-	if !founds {
-		return a.node.Invite(uses, life)
-	}
-	a.keying.Lock()
-	defer a.keying.Unlock()
-	if readInvited(s.DataDir).LeftKey == ring.List()[0].ID {
-		key, _ := gossip.GenerateKey(256) // the size is valid
-		next, err := gossip.NewKeyring(key)
-		if err == nil {
-			_, err = a.installKey(ring, next)
-		}
-		if err != nil {
-			return gossip.Invitation{}, fmt.Errorf("cannot replace the key of the cluster that this node has left: %w", err)
-		}
-	}
-	return a.node.Invite(uses, life)
 }

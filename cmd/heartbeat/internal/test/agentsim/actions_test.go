@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"heartbeat/membership"
 )
 
 // action is something that an operator does to the first host of a step.
@@ -115,34 +113,37 @@ func (o *operator) install(h *host, cluster int, args commandLine) {
 
 // found starts a new cluster.
 func (o *operator) found(h *host, _ fault) bool {
-	if h.left && slices.ContainsFunc(o.present(), h.isSoughtBy) { // the manual says to empty its data_dir
-		o.excuse(greenIsTrue, "taken-back", true)
-		h.left = false
-	}
+	mayBeTakenBack := h.left
 	o.clusters++
 	o.install(h, o.clusters, commandLine{})
+	h.undeclared = mayBeTakenBack
 	h.start()
 	return true
 }
 
-// isSoughtBy reports whether a member has the host as a seed, or may have missed its leave.
-func (h *host) isSoughtBy(member *host) bool {
-	if slices.Contains([]string{member.args.join, member.first.join}, h.addr(gossipPort).String()) {
-		return true
+// foundAfresh is the remedy for a founder that its former cluster has taken back.
+func (h *host) foundAfresh() {
+	if h.running() != nil {
+		h.leave()
 	}
-	if member.running() == nil {
-		return member.knows()[h]
-	}
-	m, _ := member.agent.view().Member(h.name)
-	return member.knows()[h] && (m.State != membership.Left || m.Stopped())
+	h.stop()
+	discard(h.resolved.DataDir)
+	clear(h.knows())
+	h.undeclared, h.discarded = false, true
+	h.start()
 }
 
 // invitation returns the flags of the line that `heartbeat invite` prints.
 func (h *host) invitation(uses int) (args commandLine, ok bool) {
 	line, err := h.command("invite", "--uses", strconv.Itoa(uses))
+	if err != nil && strings.Contains(err.Error(), "has taken it back") && h.undeclared {
+		h.foundAfresh()
+		line, err = h.command("invite", "--uses", strconv.Itoa(uses))
+	}
 	if err != nil {
 		return args, false
 	}
+	h.undeclared = false
 	must(fmt.Sscanf(string(line), "heartbeat agent --join %s --invite %s", &args.join, &args.invite))
 	return args, true
 }

@@ -163,7 +163,7 @@ func (o *operator) lies(cluster int) (all []lie) {
 		for m := range p.view().All() {
 			isOurs := func(h *host) bool { return h.name == m.Name && h.addr(gossipPort) == m.Addr }
 			if m.State == membership.Alive && !slices.ContainsFunc(hosts, isOurs) {
-				all = append(all, lie{text: fmt.Sprintf("%s lists the stranger %s at %v", observer, m.Name, m.Addr)})
+				all = append(all, o.stranger(observer, m))
 			}
 		}
 		for _, h := range hosts {
@@ -184,6 +184,21 @@ func (o *operator) lies(cluster int) (all []lie) {
 		}
 	}
 	return all
+}
+
+// stranger is excused if one of the two has left the other's cluster, and no command has shown yet that it founds one.
+func (o *operator) stranger(observer *host, m membership.Member) lie {
+	l := lie{text: fmt.Sprintf("%s lists the stranger %s at %v", observer, m.Name, m.Addr)}
+	for _, h := range []*host{observer, o.at(m.Addr.String())} {
+		if h != nil && h.undeclared {
+			l.excuse, l.mend = "invited-nobody", func() {
+				if h.undeclared {
+					h.foundAfresh()
+				}
+			}
+		}
+	}
+	return l
 }
 
 // missing is excused if a clone has taken the stopped host's place, or if no agent lacks a host that it has met.

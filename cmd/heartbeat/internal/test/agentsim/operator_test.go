@@ -35,8 +35,10 @@ type operator struct {
 type intent struct {
 	cluster int  // that it belongs to; 0 is none
 	left    bool // it has run `heartbeat leave`, and has kept its disk
-	drained bool // acknowledged
-	tag     string
+	// undeclared says that it has founded a cluster with that disk, and has invited no host yet.
+	undeclared bool
+	drained    bool // acknowledged
+	tag        string
 	// discarded says that the operator has taken the state with the drain and the tag from the agent.
 	discarded bool
 	names     []string // that its agent has had

@@ -300,6 +300,37 @@ func TestNodeThatHasLeftInvitesWithANewKey(t *testing.T) {
 	}
 }
 
+func TestNodeThatIsTakenBackInvitesOnlyAfterAJoin(t *testing.T) {
+	t.Parallel()
+	n1, n2, n3 := newHost(t, "n1"), newHost(t, "n2"), newHost(t, "n3")
+	n1.start()
+	invited := n1.invite()
+	n2.run(invited...)
+	eventually(t, n1.sees(2, 0, 0))
+	if out, status := n1.command("leave"); status != 0 {
+		t.Fatal(out)
+	}
+	awaitExit(t, n1.name, n1.done)
+	n2.halt()
+	n1.start()
+	n2.run(invited...) // n1 is its seed
+	eventually(t, n1.sees(2, 0, 0))
+	for range 2 {
+		n1.awaitReady()
+		out, status := n1.command("invite")
+		if wantIn(t, strings.Join(strings.Fields(out), " "), "has taken it back"); status != 1 {
+			t.Fatalf("invite exits with %d", status)
+		}
+		n1.halt()
+		n1.start()
+	}
+	if out, status := n1.command("join", n2.gossipAddress().String()); status != 0 {
+		t.Fatal(out)
+	}
+	n3.run(n1.invite()...)
+	eventually(t, n3.sees(3, 0, 0))
+}
+
 func TestJoinRefusesToMoveAVoter(t *testing.T) {
 	testtier.System(t)
 	t.Parallel()

@@ -1,0 +1,111 @@
+package agent
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"heartbeat/cmd/heartbeat/internal/config"
+	"heartbeat/gossip"
+	"heartbeat/membership"
+)
+
+// A host that has run `heartbeat leave` and starts without seeds may be back from maintenance, or be the founder of
+// another cluster. Both look the same, so it keeps its key, and members that have it as a seed take it back. But it
+// gives that key to no other host until the operator has had it join: that could merge two clusters.
+
+// noteLeftKey runs at the start.
+func noteLeftKey(s *config.Settings, ring *gossip.Keyring) error {
+	// An invited or cloned host has the key before it has met a member.
+	if !readSavedMembers(s.DataDir).leftForGood() || s.Leave.Rejoin == config.RejoinAlways {
+		return nil
+	}
+	record := readInvited(s.DataDir)
+	record.LeftKey = ring.List()[0].ID
+	return record.save(s.DataDir)
+}
+
+// noteJoined follows a join through addresses that the operator has given.
+func (a *agent) noteJoined(result gossip.JoinResult) {
+	if !a.opts.Settings.OwnKeyring || len(result.Joined) == 0 {
+		return
+	}
+	a.keying.Lock()
+	defer a.keying.Unlock()
+	if err := a.forgetLeftKey(); err != nil {
+		a.log.Warn().Err(err).Msg("before this node invites a host, run `heartbeat join` again")
+	}
+}
+
+func (a *agent) forgetLeftKey() error {
+	record := readInvited(a.opts.Settings.DataDir)
+	if record.LeftKey == "" {
+		return nil
+	}
+	record.LeftKey = ""
+	return record.save(a.opts.Settings.DataDir)
+}
+
+// invite implements httpapi.ServerConfig.Invite.
+func (a *agent) invite(uses int, life time.Duration) (gossip.Invitation, error) {
+	if a.opts.Settings.OwnKeyring {
+		if err := a.withholdLeftKey(); err != nil {
+			return gossip.Invitation{}, err
+		}
+	}
+	return a.node.Invite(uses, life)
+}
+
+// withholdLeftKey makes a node that has stayed alone the founder of a new cluster, and fails if it was taken back.
+func (a *agent) withholdLeftKey() error {
+	a.keying.Lock()
+	defer a.keying.Unlock()
+	dataDir, ring := a.opts.Settings.DataDir, a.node.Keyring()
+	left := readInvited(dataDir).LeftKey
+	if left == "" {
+		return nil
+	}
+	if a.expectsMember() {
+		return fmt.Errorf("this node ran `heartbeat leave`, and its former cluster has taken it back; to invite hosts "+
+			"to that cluster, first run `heartbeat join ADDRESS` here with a member; to found another, run `heartbeat "+
+			"leave`, empty %s and start the agent", dataDir)
+	}
+	if left == ring.List()[0].ID {
+		key, _ := gossip.GenerateKey(256) // the size is valid
+		next, err := gossip.NewKeyring(key)
+		if err == nil {
+			_, err = a.installKey(ring, next)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot replace the key of the cluster that this node has left: %w", err)
+		}
+	}
+	return a.forgetLeftKey()
+}
+
+// expectsMember reports whether the node has met a member since its leave that has not left for good.
+func (a *agent) expectsMember() bool {
+	view := a.node.View()
+	stays := func(m membership.Member) bool { return m.State != membership.Left || m.Stopped() }
+	if hasMetMember(view) {
+		for m := range view.All() {
+			if !m.Local && stays(m) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(a.known, func(saved membership.Member) bool {
+		now, listed := view.Member(saved.Name)
+		return (listed && stays(now)) || (!listed && stays(saved))
+	})
+}
+
+// hasMetMember ignores the records that the node has restored from its last run, which have no incarnation.
+func hasMetMember(view *membership.View) bool {
+	for m := range view.All() {
+		if !m.Local && m.Incarnation > 0 {
+			return true
+		}
+	}
+	return reachesMember(view)
+}
