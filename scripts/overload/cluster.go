@@ -13,7 +13,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -27,9 +26,9 @@ type cluster struct {
 	group     *rig.Group
 	agents    []*agent
 	software  software
-	began     usage            // before the first start
-	exited    []syscall.Rusage // of the agents that were restarted
-	unplugged *host            // close reconnects it for the next run
+	began     usage // before the first start
+	exited    usage // what the processes that have ended add to the mean
+	unplugged *host // close reconnects it for the next run
 }
 
 type agent struct {
@@ -172,10 +171,7 @@ type usage struct {
 
 // usage fails if an agent has exited.
 func (c *cluster) usage() (u usage, err error) {
-	for _, used := range c.exited {
-		u.cpu += time.Duration(used.Utime.Nano()+used.Stime.Nano()) / time.Duration(len(c.agents))
-		u.switches += float64(used.Nvcsw+used.Nivcsw) / float64(len(c.agents))
-	}
+	u = c.exited
 	for _, a := range c.agents {
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.pid))
 		if err != nil {

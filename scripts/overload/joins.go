@@ -3,12 +3,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
+
+	"golang.org/x/sys/unix"
+
+	"heartbeat/scripts/internal/rig"
 )
 
 const (
@@ -21,7 +25,7 @@ const (
 )
 
 // isJoin reports whether a phase's traffic counts from its first action, instead of from its last.
-func isJoin(phase string) bool { return phase == "start" || phase == "rolling" }
+func isJoin(phase string) bool { return phase == "start" || phase == "rolling" || phase == "restart" }
 
 // restartInTurn restarts agents gracefully. Each step waits until all views show the previous one.
 func restartInTurn(ctx context.Context, c *cluster) error {
@@ -34,7 +38,8 @@ func restartInTurn(ctx context.Context, c *cluster) error {
 		if err != nil {
 			return err
 		}
-		c.exited = append(c.exited, used)
+		c.exited.cpu += time.Duration(used.Utime.Nano()+used.Stime.Nano()) / time.Duration(len(c.agents))
+		c.exited.switches += float64(used.Nvcsw+used.Nivcsw) / float64(len(c.agents))
 		c.kill(func(a *agent) bool { return a == next })
 		if err := c.awaitMembers(ctx, len(c.agents)); err != nil {
 			return err
@@ -49,33 +54,33 @@ func restartInTurn(ctx context.Context, c *cluster) error {
 	return nil
 }
 
-// medians returns those of a phase over the rows of several runs. Both are 0 if it has not run.
-func medians(rows []row, phase string) (kilobytes float64, right time.Duration) {
-	var sizes []float64
-	var times []time.Duration
-	for _, r := range rows {
-		if r.phase == phase {
-			sizes, times = append(sizes, r.kilobytes), append(times, r.rightAfter)
+// restartAll kills all agents at once, as a power loss would, and starts them over the state that they have saved.
+func restartAll(ctx context.Context, c *cluster) error {
+	var hosts []*host
+	for _, a := range c.agents {
+		hosts = append(hosts, a.host)
+	}
+	if err := c.signal(unix.SIGSTOP); err != nil { // or the survivors would see the first kills
+		return err
+	}
+	used, err := c.usage()
+	if err != nil {
+		return err
+	}
+	c.exited = usage{cpu: used.cpu, switches: used.switches}
+	c.kill(func(*agent) bool { return true })
+	for _, h := range hosts {
+		if err := cmp.Or(c.start(h, hosts[0]), rig.Sleep(ctx, *gap)); err != nil {
+			return err
 		}
 	}
-	if sizes == nil {
-		return 0, 0
-	}
-	slices.Sort(sizes)
-	slices.Sort(times)
-	return sizes[len(sizes)/2], times[len(times)/2]
+	return nil
 }
 
-// judgeJoins prints the medians of each program, and returns the targets that heartbeat's miss.
+// judgeJoins returns the targets that heartbeat's medians miss.
 func judgeJoins(rows map[string][]row, spareCPU bool) (missed error) {
 	for _, phase := range []string{"start", "rolling"} {
-		for _, name := range slices.Sorted(maps.Keys(rows)) {
-			if kilobytes, right := medians(rows[name], phase); kilobytes > 0 {
-				fmt.Printf("median of %-9s %-7s %6.1f kB, views right: %s\n", name, phase, kilobytes, timeText(right))
-			}
-		}
-		own, _ := medians(rows["heartbeat"], phase)
-		serf, _ := medians(rows["serf"], phase)
+		own, serf := medianRow(rows["heartbeat"], phase).kilobytes, medianRow(rows["serf"], phase).kilobytes
 		judged := serf > 0 && (spareCPU || phase == "rolling")
 		if judged && own > joinFactor*serf {
 			missed = errors.Join(missed, fmt.Errorf("%s: %.1f kB, want at most %.1f", phase, own, joinFactor*serf))

@@ -33,12 +33,13 @@ var (
 	peerRuns  = flag.Int("peer-runs", 1, "number of runs of -serf and of -old")
 	gap       = flag.Duration("gap", 80*time.Millisecond, "time between two starts; 250ms leaves two cores CPU to spare")
 	saveState = flag.Bool("state", false, "give Serf a snapshot, and an earlier build a data directory; this build has one by default")
-	phaseList = flag.String("phases", "blip,flap,stop,split,heal,die,fullstop", `the phases that follow start and a first idle phase:
+	phaseList = flag.String("phases", "blip,flap,stop,restart,split,heal,die,fullstop", `the phases that follow start and a first idle phase:
 start   nothing further; with only start and rolling, there is no idle phase
 rolling five agents restart gracefully, one after the other
 blip    a zone is cut off for 3 s
 flap    a zone is cut off for 2 s and reconnected for 3 s, four times
 stop    all agents are paused for 12 s
+restart all agents are killed, and start again with their saved state
 split   a zone is cut off for 45 s
 heal    it is reconnected; follows every split, even if it is not named
 die     the hosts of a zone lose power; must be last
@@ -169,40 +170,54 @@ func compareFleets(ctx context.Context, hosts []*host, planned []phase) error {
 	printHeader()
 	toBeat := recordedSerf(*nodes, planned)
 	all := map[string][]row{}
-	for run := range *peerRuns {
-		if *serfPath != "" {
-			rows, err := runFleet(ctx, fmt.Sprint("serf-", run+1), serf, hosts, planned)
+	var own [][]row
+	for run := range max(*runs, *peerRuns) { // the programs take turns, because a machine's speed drifts
+		for _, p := range programsOf(run) {
+			rows, err := runFleet(ctx, fmt.Sprint(p.name, "-", run+1), p.software, hosts, planned)
 			if err != nil {
 				return err
 			}
-			toBeat, all["serf"] = scoreOf(rows), append(all["serf"], rows...)
-		}
-		if *oldPath != "" {
-			rows, err := runFleet(ctx, fmt.Sprint("old-", run+1), heartbeat(*oldPath), hosts, planned)
-			if err != nil {
-				return err
+			all[p.name] = append(all[p.name], rows...)
+			switch p.name {
+			case "serf":
+				toBeat = scoreOf(rows)
+			case "heartbeat":
+				own = append(own, rows)
 			}
-			all["old"] = append(all["old"], rows...)
 		}
 	}
+	printMedians(all, planned)
 	if toBeat.dieBytes == 0 && planned[len(planned)-1].name == "die" {
 		defer fmt.Println("The bytes of the phase die were not judged: at this size, that needs -serf.")
 	}
 	var missed error
-	for run := range *runs {
-		label := fmt.Sprint("heartbeat-", run+1)
-		rows, err := runFleet(ctx, label, heartbeat(*program), hosts, planned)
-		if err != nil {
-			return errors.Join(missed, err)
-		}
-		all["heartbeat"] = append(all["heartbeat"], rows...)
+	for run, rows := range own {
 		found := misses(rows, toBeat)
 		if *starved {
 			found = starvedMisses(rows)
 		}
 		for _, miss := range found {
-			missed = errors.Join(missed, fmt.Errorf("%s: %s", label, miss))
+			missed = errors.Join(missed, fmt.Errorf("heartbeat-%d: %s", run+1, miss))
 		}
 	}
 	return errors.Join(missed, judgeJoins(all, *gap >= spareGap))
+}
+
+type namedSoftware struct {
+	name string
+	software
+}
+
+// programsOf returns the programs that take part in that run, which counts from 0.
+func programsOf(run int) (programs []namedSoftware) {
+	if *serfPath != "" && run < *peerRuns {
+		programs = append(programs, namedSoftware{"serf", serf})
+	}
+	if *oldPath != "" && run < *peerRuns {
+		programs = append(programs, namedSoftware{"old", heartbeat(*oldPath)})
+	}
+	if run < *runs {
+		programs = append(programs, namedSoftware{"heartbeat", heartbeat(*program)})
+	}
+	return programs
 }

@@ -52,6 +52,7 @@ var (
 		{name: "flap", fault: outages(4, 2*time.Second, 3*time.Second), brief: true, length: 30 * time.Second},
 		{name: "stop", fault: pauseAll(12 * time.Second), brief: true, length: 25 * time.Second},
 		{name: "rolling", fault: restartInTurn, brief: true, length: 25 * time.Second},
+		{name: "restart", fault: restartAll, brief: true, length: 45 * time.Second, end: whenRight},
 		{name: "bridge", fault: cut([][2]int{{1, lastZone}}), length: 45 * time.Second, end: atLength},
 		{name: "split", fault: cut(isolation), length: 45 * time.Second, end: whenRight, apart: true},
 		{name: "retag", fault: splitAndRetag, length: 45 * time.Second, end: whenRight, apart: true},
