@@ -95,8 +95,8 @@ var errMovedOn = errors.New("it had left, and has not returned to this node's cl
 
 // checkSaved returns an error unless a live member of the last run is at addr. A member that had left may have ended
 // its membership, so it must also know of this node, or of a member that had stayed.
-func (j *Joiner) checkSaved(addr netip.AddrPort, saved map[string]membership.State) error {
-	listed, err := j.detector.List(addr, j.cfg.StreamTimeout)
+func (j *Joiner) checkSaved(addr netip.AddrPort, saved map[string]membership.State, connected func()) error {
+	listed, err := j.detector.ListConnected(addr, j.cfg.StreamTimeout, connected)
 	if err != nil {
 		return err
 	}
