@@ -109,7 +109,11 @@ type apiNode struct {
 func (n apiNode) Leave(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.leaveTimeout)
 	defer cancel()
-	return n.agent.saveAndLeave(ctx, min(n.leaveTimeout/5, leaveSaveTime))
+	err := n.agent.saveAndLeave(ctx, min(n.leaveTimeout/5, leaveSaveTime))
+	if err == nil {
+		n.agent.outlastLeave(ctx)
+	}
+	return err
 }
 
 func (n apiNode) Join(ctx context.Context, seeds []string) (gossip.JoinResult, error) {

@@ -254,7 +254,8 @@ func (o *operator) checkNetwork(a advice, _ []string) {
 // forceLeave takes the flag and the names of the command, and leaves out the hosts that are not gone for good.
 func (o *operator) forceLeave(a advice, match []string) {
 	gone := slices.DeleteFunc(strings.Fields(match[2]), func(name string) bool {
-		mayReturn := func(h *host) bool { return h.name == name || h.running() == nil }
+		// A host that runs under a new name beyond a partition is not gone either.
+		mayReturn := func(h *host) bool { return h.name == name || h.running() == nil || !h.linked(o.runner(a)) }
 		return slices.ContainsFunc(o.onceCalled(a, name), mayReturn)
 	})
 	if len(gone) > 0 {
