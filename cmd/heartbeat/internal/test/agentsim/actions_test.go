@@ -260,6 +260,7 @@ func (o *operator) remove(h *host) {
 	h.stopHook()
 	h.hook = hook{}
 	o.unblock(h)
+	o.routine = o.routine && o.othersTakeTraffic(h)
 	h.cluster, h.absent = 0, true
 	o.rewire()
 }
@@ -366,8 +367,11 @@ func rotateKey(o *operator, h *host, f fault) {
 
 // toggleDrain leaves the cluster one host that takes traffic.
 func toggleDrain(o *operator, h *host, _ fault) {
-	takesTraffic := func(other *host) bool { return other != h && !other.drained }
-	h.setDrain(!h.drained && slices.ContainsFunc(o.members(h.cluster), takesTraffic))
+	h.setDrain(!h.drained && o.othersTakeTraffic(h))
+}
+
+func (o *operator) othersTakeTraffic(h *host) bool {
+	return slices.ContainsFunc(o.members(h.cluster), func(other *host) bool { return other != h && !other.drained })
 }
 
 // setDrain expects nothing after an error.
