@@ -1,7 +1,7 @@
 // Package compose runs scenarios on the agents of a docker-compose cluster. Beside each agent stands a fault agent
 // (package sidecar), which starts and kills it and does the faults; what the agents see is read from their APIs. Both
 // are reached over a control network with a token. Docker's socket is needed only to add nodes.
-// docs/simulate/compose.md describes the topology.
+// docs/reference/compose.md describes the topology.
 package compose
 
 import (
