@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"heartbeat/gossip/internal/base/wait"
 )
 
 const (
@@ -40,14 +42,10 @@ type Pauses struct {
 }
 
 // Watch runs the timer until ctx ends.
-func (p *Pauses) Watch(ctx context.Context) {
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
+func (p *Pauses) Watch(ctx context.Context, phase wait.Phase) {
 	for {
 		p.Tick(time.Now())
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if !wait.For(ctx, phase.Until(tick)) {
 			return
 		}
 	}
