@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -32,6 +33,13 @@ func openFileLimit() uint64 {
 		return 0
 	}
 	return uint64(limit.Cur)
+}
+
+// cpuTime is what this process has used so far.
+func cpuTime() time.Duration {
+	var used syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used) // it fails only for invalid arguments
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
 // inode returns the number of a file, or 0 if it cannot be read.

@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 	"os"
+	"time"
 )
 
 // Supported says whether an agent can run on this system, and if not, what to do instead.
@@ -18,5 +19,7 @@ func lockFile(*os.File) error { return errors.ErrUnsupported }
 func monotonicMicros() (int64, error) { return 0, errors.ErrUnsupported }
 
 func openFileLimit() uint64 { return 0 }
+
+func cpuTime() time.Duration { return 0 }
 
 func inode(string) uint64 { return 0 }
