@@ -1,11 +1,13 @@
 package boards
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
+	"heartbeat/gossip/internal/base/wait"
 	"heartbeat/gossip/wire"
 	"heartbeat/membership"
 )
@@ -13,43 +15,85 @@ import (
 // maxQuestions bounds the members that one Await asks in a gossip round.
 const maxQuestions = 256
 
-// Await waits until every member that is up and understands boards has what this node has posted so far. When ctx ends first it returns the names of those that have
-// not said so, sorted, with an error.
+// gossipHeadStart is for how many rounds Await leaves a write to gossip if it cannot send it to each member. A question
+// that comes too early costs two copies of the whole board.
+const gossipHeadStart = 3
+
+// Await waits until every member that is up and understands boards has what this node has posted so far. When ctx ends
+// first, it returns an error and the sorted names of the members that have not confirmed that.
 func (k *Replicator) Await(ctx context.Context) (silent []string, err error) {
-	k.expectAnswers(1)
-	defer k.expectAnswers(-1)
+	progress, done := k.watchProgress()
+	defer done()
 	write := k.flush()
-	for asked := false; ; {
+	var askAt time.Time // zero until the write has happened
+	for {
 		written, lacking := k.lackedBy(write)
 		if written && len(lacking) == 0 {
 			return nil, nil
 		}
-		if written && asked { // else gossip is on its way
-			k.askWhetherTheyHave(lacking)
+		pause := k.cfg.GossipInterval
+		if written {
+			if askAt.IsZero() {
+				askAt = k.deliverLatest(lacking)
+			}
+			if !time.Now().Before(askAt) {
+				k.askWhetherTheyHave(lacking)
+				askAt = time.Now().Add(k.cfg.GossipInterval)
+			}
+			pause = time.Until(askAt)
 		}
-		rounds := 1
-		if written && !asked {
-			asked, rounds = true, 3
-		}
-		select {
-		case <-ctx.Done():
+		wait.Unless(ctx, progress, pause)
+		if ctx.Err() != nil {
 			for _, m := range lacking {
 				silent = append(silent, m.Name)
 			}
-			return silent, fmt.Errorf("%d members have not acknowledged this node's gossiped state: %w", len(silent), context.Cause(ctx))
-		case <-time.After(time.Duration(rounds) * k.cfg.GossipInterval):
+			return silent, fmt.Errorf("%d members have not acknowledged this node's gossiped state: %w",
+				len(silent), context.Cause(ctx))
 		}
 	}
 }
 
-// expectAnswers counts who waits for what members say of this node's board.
-func (k *Replicator) expectAnswers(more int) {
+// deliverLatest sends the latest write to the members if it is recent and costs no more than the questions do. It
+// returns when they should have it.
+func (k *Replicator) deliverLatest(members []membership.Member) time.Time {
+	k.mu.Lock()
+	latest, gossiped := owned{k.cfg.Name, k.latest}, k.wroteAt.Add(gossipHeadStart*k.cfg.GossipInterval)
+	k.mu.Unlock()
+	if time.Now().After(gossiped) || len(members) > maxQuestions || k.congested() {
+		return gossiped
+	}
+	if message, err := latest.encode(); err != nil || len(message) > cmp.Or(k.cfg.MaxSmall, k.cfg.MaxMessage) {
+		return gossiped
+	}
+	for _, m := range members {
+		k.node.SendMessage(m, latest.message(), nil)
+	}
+	return time.Now()
+}
+
+// watchProgress records what members confirm of this node's board, until done is called. The channel is signaled after
+// each write and confirmation.
+func (k *Replicator) watchProgress() (progress <-chan struct{}, done func()) {
+	signal := make(chan struct{}, 1)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.awaiting += more; k.awaiting == 0 {
-		k.confirmed = nil
-	} else if k.confirmed == nil {
+	k.awaiting = append(k.awaiting, signal)
+	if k.confirmed == nil {
 		k.confirmed = make(map[string]uint32)
+	}
+	return signal, func() {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.awaiting = slices.DeleteFunc(k.awaiting, func(other chan struct{}) bool { return other == signal })
+		if len(k.awaiting) == 0 {
+			k.confirmed = nil
+		}
+	}
+}
+
+func (k *Replicator) signalProgressLocked() {
+	for _, signal := range k.awaiting {
+		wait.Signal(signal)
 	}
 }
 
