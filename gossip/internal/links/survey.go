@@ -17,7 +17,7 @@ const (
 	reportTimeout   = 3 * time.Second         // for a member's first response
 	probeTimeout    = 40 * time.Second        // the budget allows about two tests per second
 	stragglersAfter = 2300 * time.Millisecond // longer than a check that does not wait for the budget
-	// busyRounds is how seldom a member that is running tests is asked again. It sends the outcome of a check unasked.
+	// busyRounds is how seldom a member that is running tests is asked again. It sends their outcome unasked.
 	busyRounds = 4
 )
 
@@ -129,7 +129,10 @@ func (m *Monitor) collect(ctx context.Context, p poll) ([]membership.Member, map
 		Send: func(round query.Round, member string) {
 			awaited := p.kind == typeProbe && len(members) <= maxFanOut // a reader waits, and the requests are few
 			rests := responses[member].Busy && round.Number%busyRounds != 0 && !awaited
-			if member != m.host.Name() && !rests {
+			switch local := member == m.host.Name(); {
+			case local && p.kind == typeProbe:
+				m.respondAfterProbe(member, request(round, member))
+			case !local && !rests:
 				m.requests.Add(1)
 				m.send(member, request(round, member))
 			}
