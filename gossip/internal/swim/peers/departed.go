@@ -30,7 +30,7 @@ type Tombstone struct {
 // Tombstones is safe for use under memberlist's lock. Its zero value is ready.
 type Tombstones struct {
 	mu      sync.Mutex
-	of      map[string]Tombstone
+	of      map[string]*Tombstone // pointers keep the map's spare capacity cheap
 	pinging map[string]bool
 }
 
@@ -38,7 +38,10 @@ type Tombstones struct {
 func (t *Tombstones) Get(name string) Tombstone {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.of[name]
+	if stone := t.of[name]; stone != nil {
+		return *stone
+	}
+	return Tombstone{}
 }
 
 // Has reports whether the member has a tombstone.
@@ -68,15 +71,18 @@ func (t *Tombstones) Add(name string, stone Tombstone) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	old, exists := t.of[name]
+	if !exists {
+		old = new(Tombstone)
+	}
 	stone.Life = cmp.Or(stone.Life, old.Life)
 	replaces := old.Life == 0 || old.Failed && !stone.Failed
 	if exists && stone.Life == 0 || !replaces {
 		return
 	}
 	if t.of == nil || len(t.of) >= maxTombstones { // state exchanges restore those that still have a record
-		t.of = make(map[string]Tombstone)
+		t.of = make(map[string]*Tombstone)
 	}
-	t.of[name] = stone
+	t.of[name] = new(stone)
 }
 
 // Remove forgets a tombstone.
@@ -92,7 +98,6 @@ func (t *Tombstones) Revive(name string) {
 	defer t.mu.Unlock()
 	if stone, ok := t.of[name]; ok {
 		stone.Answered = time.Now()
-		t.of[name] = stone
 	}
 }
 
@@ -102,7 +107,6 @@ func (t *Tombstones) NoteSilent(name string, life uint32) {
 	defer t.mu.Unlock()
 	if stone, ok := t.of[name]; ok {
 		stone.Silent, stone.SilentAt = life, time.Now()
-		t.of[name] = stone
 	}
 }
 

@@ -35,6 +35,9 @@ func (b *PeerTable) KeepRefutation(s wire.Seen) {
 	if e == nil || s.Incarnation != e.aliveAt || s.Incarnation <= 1 {
 		return
 	}
+	if t := e.troubles(); t.gone != nil && s.Incarnation <= t.endedAt { // old gossip, which memberlist ignores
+		return
+	}
 	if t := e.edit(); t.latest == nil || t.latest.incarnation != s.Incarnation {
 		message, err := EncodeAlive(EntryOf(s), s.Incarnation)
 		if err == nil {
