@@ -17,26 +17,56 @@ import (
 // and can never block it.
 type Log[E any] struct {
 	mu     sync.Mutex
-	size   int           // most events held
-	ring   []*E          // guarded by mu; grows to size, and is indexed by slot; pointers keep spare capacity cheap
-	first  uint64        // guarded by mu; ID of the first event since New or Discard
-	next   uint64        // guarded by mu; ID of the next event, starts at 1
-	wake   chan struct{} // guarded by mu; closed and replaced at each append; nil while nobody waits
-	closed bool          // guarded by mu
+	size   int               // most events held
+	pack   func(E) Packed[E] // see NewPacked; may be nil
+	ring   []Packed[E]       // guarded by mu; grows to size, and is indexed by slot
+	first  uint64            // guarded by mu; ID of the first event since New or Discard
+	next   uint64            // guarded by mu; ID of the next event, starts at 1
+	wake   chan struct{}     // guarded by mu; closed and replaced at each append; nil while nobody waits
+	closed bool              // guarded by mu
 }
 
 // New returns an empty log for that many events.
 func New[E any](size int) *Log[E] { return &Log[E]{size: size, first: 1, next: 1} }
+
+// Packed is an event in the form in which the log keeps it.
+type Packed[E any] interface{ Unpack() E }
+
+// NewPacked is New with a function that returns a smaller form of an event, or nil to keep it whole.
+func NewPacked[E any](size int, pack func(E) Packed[E]) *Log[E] {
+	l := New[E](size)
+	l.pack = pack
+	return l
+}
+
+type whole[E any] struct{ event E }
+
+func (w *whole[E]) Unpack() E { return w.event }
+
+// keep returns the form in which to keep an event. It reuses the memory of the one that it replaces, if it can.
+func (l *Log[E]) keep(e E, replaced Packed[E]) Packed[E] {
+	if l.pack != nil {
+		if packed := l.pack(e); packed != nil {
+			return packed
+		}
+	}
+	w, ok := replaced.(*whole[E])
+	if !ok {
+		w = new(whole[E])
+	}
+	w.event = e
+	return w
+}
 
 // Append gives the event the next ID and wakes the readers.
 func (l *Log[E]) Append(e E) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.ring) < l.size {
-		l.ring = append(l.ring, new(e))
-	} else {
-		*l.ring[l.slot(l.next)] = e
+		l.ring = append(l.ring, nil)
 	}
+	slot := &l.ring[l.slot(l.next)]
+	*slot = l.keep(e, *slot)
 	l.next++
 	l.wakeLocked()
 }
@@ -89,7 +119,7 @@ func (l *Log[E]) Search(match func(E) bool) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	oldest := l.next - uint64(len(l.ring))
-	i := sort.Search(len(l.ring), func(i int) bool { return match(*l.ring[l.slot(oldest+uint64(i))]) })
+	i := sort.Search(len(l.ring), func(i int) bool { return match(l.ring[l.slot(oldest+uint64(i))].Unpack()) })
 	if i == 0 && oldest > 1 {
 		return oldest - 1
 	}
@@ -145,7 +175,7 @@ func (r *Reader[E]) Poll() (Read[E], <-chan struct{}, error) {
 	}
 	if r.cursor < l.next {
 		r.cursor++
-		return Read[E]{ID: r.cursor - 1, Event: *l.ring[l.slot(r.cursor-1)]}, nil, nil
+		return Read[E]{ID: r.cursor - 1, Event: l.ring[l.slot(r.cursor-1)].Unpack()}, nil, nil
 	}
 	if l.closed {
 		return Read[E]{}, nil, ErrEnd
