@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"heartbeat/simulator/oracle"
+	"heartbeat/simulator/testtier"
 )
 
 func runOnce(t *testing.T, text string, set ...string) oracle.RunResult {
@@ -18,6 +19,7 @@ func runOnce(t *testing.T, text string, set ...string) oracle.RunResult {
 
 // These are the settings that real engines give agents for the memberlist arm.
 func TestAgentsAsMemberlistRunNoLinkTests(t *testing.T) {
+	testtier.System(t)
 	const lossy = "cluster: {nodes: 6}\nnetwork: {latency: 1ms, loss: 10%}\nduration: 2m"
 	alone := runOnce(t, lossy, "detector=upstream").Load.UDP.PacketsOut
 	agents := runOnce(t, lossy, engineAlone("detector=memberlist")...).Load.UDP.PacketsOut

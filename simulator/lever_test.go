@@ -3,10 +3,12 @@ package simulator
 import (
 	"strings"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 func TestVaryFollowsTheReason(t *testing.T) {
-	for _, tt := range []struct {
+	for i, tt := range []struct {
 		name, pause string
 		set         []string
 		helps       string
@@ -17,6 +19,9 @@ func TestVaryFollowsTheReason(t *testing.T) {
 		{"rejecting cut", "for: 3s, partition: {groups: [n2], reject: true}", nil, "verdict.restart="},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			e, err := Parse("test.yaml", []byte(`version: 1
 name: test
 cluster: {nodes: 4, warmup: 35s}

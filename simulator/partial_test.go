@@ -25,7 +25,10 @@ func partialFaults(t *testing.T, pattern string) {
 	}
 }
 
-func TestOneRelayIsEnough(t *testing.T) { partialFaults(t, "one-relay") }
+func TestOneRelayIsEnough(t *testing.T) {
+	testtier.System(t)
+	partialFaults(t, "one-relay")
+}
 
 func TestPartialFaultsHold(t *testing.T) {
 	testtier.System(t)

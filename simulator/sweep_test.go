@@ -197,6 +197,7 @@ func TestCompareFindsARealDifference(t *testing.T) {
 
 // An arm can be another scenario: it has the seeds and the overrides of the one that it is compared with, and so the same crashes.
 func TestCompareScenarios(t *testing.T) {
+	testtier.System(t)
 	const plain = "version: 1\nname: plain\ncluster: {nodes: 8}\ntimeline:\n  - {at: 5s, kill: {node: one}}\nduration: 30s\n"
 	file := filepath.Join(t.TempDir(), "served.yaml")
 	if err := os.WriteFile(file, []byte(strings.Replace(plain, "nodes: 8", "nodes: 8, services: {web: n1..n6}, sessions: {each: 2}", 1)+"seeds: 9\n"), 0o600); err != nil {

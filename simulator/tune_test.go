@@ -59,6 +59,7 @@ func TestScenariosEncryptByDefault(t *testing.T) {
 }
 
 func TestBurstsFailNodesThatIndependentLossDoesNot(t *testing.T) {
+	testtier.System(t)
 	const text = "duration: 200s\nseeds: 1-3\ntimeline: [{at: 0s, for: 200s, link: {from: n1, to: all, both: true, loss: 20%}}]"
 	falsePositives := func(set ...string) (n int) {
 		res, err := Run(t.Context(), threeNodes(t, text, set...), Options{T: t})
@@ -162,6 +163,7 @@ func TestTuneLetsMemberlistRepeatRefutations(t *testing.T) {
 }
 
 func TestInterruptedTuneHasItsBestSettings(t *testing.T) {
+	testtier.System(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	a := tuneArm(ctx, t, threeNodes(t, frozenFor("4s")), TuneOptions{Status: func(text string) {

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 // occupy opens n connections that send a text and then stay silent.
@@ -44,6 +46,9 @@ func TestStalledConnectionsAreEvicted(t *testing.T) {
 		"half a body, refused": post + "\r\n{",
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "silent" {
+				testtier.System(t)
+			}
 			var evicted atomic.Int64
 			working, finish := make(chan struct{}), make(chan struct{})
 			h := start127(t, func(cfg *ServerConfig, s *Server) {
@@ -109,6 +114,7 @@ func TestSlowRequestsLeaveRoomForHealthAndAdmin(t *testing.T) {
 }
 
 func TestStreamsHaveSeparateLimits(t *testing.T) {
+	testtier.System(t)
 	h := start127(t, withTokens)
 	open := func(path string, role Role, want int) {
 		t.Helper()

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 func openMany(t *testing.T, c *Client, count int) (ids []string) {
@@ -59,6 +61,7 @@ func TestSessionPages(t *testing.T) {
 
 // It is not parallel, because it measures the heap.
 func TestAllSessionsAreStreamed(t *testing.T) {
+	testtier.System(t)
 	c := leadClient(t)
 	want := openMany(t, c, 3*maxSessionPage+1)
 	heap := func() int {

@@ -12,12 +12,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 const upstreamPath, ourPath = "github.com/hashicorp/memberlist", "heartbeat/gossip/memberlist"
 
 // TestAPIMatchesUpstream compares every exported name, signature and constant.
 func TestAPIMatchesUpstream(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", ourPath).Output()
 	if err != nil {

@@ -141,7 +141,7 @@ func zeros(results []float64) int {
 
 // TestTargets checks the promised figures on a few seeds.
 func TestTargets(t *testing.T) {
-	for _, c := range []struct {
+	for i, c := range []struct {
 		trial
 		median, worst float64
 	}{
@@ -150,6 +150,9 @@ func TestTargets(t *testing.T) {
 	} {
 		for _, size := range []int{3, 12} {
 			t.Run(fmt.Sprint(c.name, "/", size), func(t *testing.T) {
+				if size > 3 || i > 1 {
+					testtier.System(t)
+				}
 				t.Parallel()
 				if got := c.results(t, ours, size, 3); got[1] > c.median || got[2] > c.worst {
 					t.Errorf("got %v, want a median of at most %v and a maximum of %v", got, c.median, c.worst)
@@ -162,6 +165,7 @@ func TestTargets(t *testing.T) {
 // The new address spreads by gossip, which misses one of 12 nodes about once in 1,000 runs. That node catches up in its
 // next state exchange; the first one comes within two intervals.
 func TestNewIPSpreadsByGossipOrStateExchange(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	const target = 5
 	repaired := 2 * memberlist.DefaultLANConfig().PushPullInterval.Seconds()

@@ -44,6 +44,9 @@ func TestGuideListsTheDifferences(t *testing.T) {
 // has observed after each step.
 func TestDifferential(t *testing.T) {
 	differential(t, func(t *testing.T, h *history) {
+		if h.seed > 2 {
+			testtier.System(t)
+		}
 		gossiptest.Run(t, h.seed, func(t *testing.T, n *gossiptest.Network) { h.run(t, n) })
 	})
 }

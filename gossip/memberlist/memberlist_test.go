@@ -16,6 +16,7 @@ import (
 	upstream "github.com/hashicorp/memberlist"
 
 	"heartbeat/gossip/memberlist"
+	"heartbeat/simulator/testtier"
 )
 
 // events calls a function for each event.
@@ -108,18 +109,23 @@ func TestHostTimeout(t *testing.T) {
 		{"grows with the cluster", 30, 10, 0, 14.7, 19}, // upstream: 10 s * log10(30)
 		{"option", 5, 10, 3 * time.Second, 1.2, 5},
 	} {
-		simulate(t, 1, ours, func(t *testing.T, c *cluster) {
-			c.options.HostTimeout = tc.option
-			c.configure = func(conf *memberlist.Config) { conf.SuspicionMult, conf.EnableCompression = tc.mult, false }
-			c.form(tc.size)
-			c.nodes[0].powerOff()
-			suspects := func(p *program) bool { return p.ours().Stats().Suspect > 0 }
-			missed := c.seconds(func() bool { return slices.ContainsFunc(c.nodes[1:], suspects) })
-			waited := c.seconds(func() bool { return !count(c.nodes[1:], tc.size)() })
-			if waited < tc.least || missed+waited > tc.most {
-				t.Errorf("%s: suspected after %.2f s and left %.2f s later, want a wait of %v s and at most %v s in all",
-					tc.name, missed, waited, tc.least, tc.most)
+		t.Run(tc.name, func(t *testing.T) {
+			if tc.size > 5 {
+				testtier.System(t)
 			}
+			simulate(t, 1, ours, func(t *testing.T, c *cluster) {
+				c.options.HostTimeout = tc.option
+				c.configure = func(conf *memberlist.Config) { conf.SuspicionMult, conf.EnableCompression = tc.mult, false }
+				c.form(tc.size)
+				c.nodes[0].powerOff()
+				suspects := func(p *program) bool { return p.ours().Stats().Suspect > 0 }
+				missed := c.seconds(func() bool { return slices.ContainsFunc(c.nodes[1:], suspects) })
+				waited := c.seconds(func() bool { return !count(c.nodes[1:], tc.size)() })
+				if waited < tc.least || missed+waited > tc.most {
+					t.Errorf("%s: suspected after %.2f s and left %.2f s later, want a wait of %v s and at most %v s in all",
+						tc.name, missed, waited, tc.least, tc.most)
+				}
+			})
 		})
 	}
 }

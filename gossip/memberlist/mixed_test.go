@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/memberlist"
+	"heartbeat/simulator/testtier"
 )
 
 // tcpOnly sends each packet on a connection of its own, as transports with TLS do. WriteTo blocks while it dials, and a
@@ -109,7 +110,7 @@ var expectedErrors = []string{"i/o timeout", "connection refused", "connection r
 // Half of the nodes run upstream. They go through a kill, a power loss and a partition, so that every kind of message
 // of ours is sent.
 func TestPlainPeersNoticeNothing(t *testing.T) {
-	for _, tc := range []struct {
+	for i, tc := range []struct {
 		name      string
 		tcp       bool
 		configure func(*memberlist.Config)
@@ -127,6 +128,9 @@ func TestPlainPeersNoticeNothing(t *testing.T) {
 		{name: "10 MiB packets", tcp: true, configure: func(c *memberlist.Config) { c.UDPBufferSize = 10 << 20 }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			t.Parallel()
 			simulate(t, 1, half, func(t *testing.T, c *cluster) {
 				var largest atomic.Int64

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/memberlist"
+	"heartbeat/simulator/testtier"
 )
 
 type admission func(*memberlist.Node) bool
@@ -64,6 +65,9 @@ func TestRejectedNodeStaysOut(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "after a partition" {
+				testtier.System(t)
+			}
 			simulateBoth(t, func(t *testing.T, c *cluster) {
 				var banned atomic.Bool
 				c.configure = func(conf *memberlist.Config) {
@@ -81,8 +85,11 @@ func TestRejectedNodeStaysOut(t *testing.T) {
 
 func TestRemovedNodeStaysOut(t *testing.T) {
 	t.Parallel()
-	for _, tc := range []struct{ forget, restart bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
+	for i, tc := range []struct{ forget, restart bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
 		t.Run(fmt.Sprintf("%+v", tc), func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			simulateBoth(t, func(t *testing.T, c *cluster) {
 				c.configure = func(conf *memberlist.Config) {
 					conf.PushPullInterval, conf.RetransmitMult = 0, 10

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/memberlist"
+	"heartbeat/simulator/testtier"
 )
 
 // sink is a delegate that calls a function for each message and each remote state.
@@ -39,6 +40,7 @@ func join(t testing.TB, m, seed list) {
 }
 
 func TestSendReliableReachesABusyReceiver(t *testing.T) {
+	testtier.System(t)
 	const messages = 1500 // more than the streams that an agent accepts at once
 	both(t, func(t *testing.T, a arm) {
 		var received atomic.Int64

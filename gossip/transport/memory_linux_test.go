@@ -17,6 +17,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/transport/transporttest"
+	"heartbeat/simulator/testtier"
 )
 
 // mostGrowth is how much a node may grow under attack.
@@ -125,6 +126,7 @@ func victim(t *testing.T, mode string) (addr string, resident func() int64, end 
 }
 
 func TestMemoryStaysBoundedUnderAttack(t *testing.T) {
+	testtier.System(t)
 	transporttest.NeedLoopbacks(t)
 	if testing.Short() || raceDetector {
 		t.Skip("takes several seconds, and means nothing under the race detector")

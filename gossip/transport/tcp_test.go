@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/transport/transporttest"
+	"heartbeat/simulator/testtier"
 )
 
 // logBuffer keeps log lines. It is safe for concurrent use.
@@ -330,6 +331,7 @@ func TestOneAddressCannotLockOthersOut(t *testing.T) {
 
 // A thousand nodes of one address join through one seed at the same moment. memberlist alone turns away all but 128.
 func TestThousandJoinAtOnce(t *testing.T) {
+	testtier.System(t)
 	if testing.Short() {
 		t.Skip("slow")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"heartbeat/gossip"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // nodes is a cluster of five gossip.Nodes, of which the last publishes the service web.
@@ -78,18 +79,23 @@ func TestRestartedNodeListsAFailedMembersServices(t *testing.T) {
 		},
 	} {
 		for seed := range uint64(5) {
-			gossiptest.Run(t, seed, func(t *testing.T, n *gossiptest.Network) {
-				c := startNodes(t, n)
-				c.powerOff(4)
-				time.Sleep(15 * time.Second)
-				c.must(c.node[1].Leave(t.Context()))
-				c.must(c.node[1].Close())
-				c.resume(1, c.node[1].Checkpoint())
-				rejoin(c)
-				took, ok := n.Await(20*time.Second, func() bool { return !c.node[1].Services().Incomplete() })
-				if web := c.node[1].Services().Of("web"); !ok || len(web) != 1 {
-					t.Errorf("%s: after %v, complete is %v with %d instances", name, took, ok, len(web))
+			t.Run(fmt.Sprint(name, ", seed ", seed), func(t *testing.T) {
+				if seed > 0 {
+					testtier.System(t)
 				}
+				gossiptest.Run(t, seed, func(t *testing.T, n *gossiptest.Network) {
+					c := startNodes(t, n)
+					c.powerOff(4)
+					time.Sleep(15 * time.Second)
+					c.must(c.node[1].Leave(t.Context()))
+					c.must(c.node[1].Close())
+					c.resume(1, c.node[1].Checkpoint())
+					rejoin(c)
+					took, ok := n.Await(20*time.Second, func() bool { return !c.node[1].Services().Incomplete() })
+					if web := c.node[1].Services().Of("web"); !ok || len(web) != 1 {
+						t.Errorf("%s: after %v, complete is %v with %d instances", name, took, ok, len(web))
+					}
+				})
 			})
 		}
 	}

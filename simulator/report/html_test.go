@@ -16,6 +16,7 @@ import (
 
 	"heartbeat/simulator/oracle"
 	"heartbeat/simulator/oracle/result"
+	"heartbeat/simulator/testtier"
 )
 
 // pages are all HTML reports over the samples.
@@ -140,6 +141,7 @@ func TestHTMLEscapes(t *testing.T) {
 }
 
 func TestHTMLIsOfReasonableSize(t *testing.T) {
+	testtier.System(t)
 	if size := len(render(t, pages(t)["large"])); size > 8<<20 {
 		t.Errorf("%d bytes", size)
 	}

@@ -70,30 +70,35 @@ func (c *cluster) wipe(voters ...string) {
 }
 
 func TestStaleGossipDoesNotDisplaceNewVoters(t *testing.T) {
-	for _, rejoins := range []time.Duration{time.Second, 2150 * time.Millisecond, 3 * time.Second, time.Minute} {
-		withVoters(t, func(t *testing.T, c *cluster) {
-			old := c.notes["n1"]
-			for _, name := range []string{"n4", "n5", "n6"} {
-				c.cut(name, true)
+	for i, rejoins := range []time.Duration{time.Second, 2150 * time.Millisecond, 3 * time.Second, time.Minute} {
+		t.Run(rejoins.String(), func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
 			}
-			c.wipe("n1", "n2", "n3")
-			n5 := c.nodes["n5"]
-			time.AfterFunc(rejoins, func() {
-				c.cut("n5", false)
-				_ = n5.PostNotice("relayed", old[votersKey])
-			})
-			found(t, c.nodes["n1"], "n1", "n2", "n3")
-			group := c.nodes["n1"].List(t.Context()).Voters.Group
-			time.Sleep(rejoins + time.Minute)
-			c.start("n7") // it sees both groups at once
-			next(t, want(t, c.nodes["n7"], "db", Options{}), Got, 15*time.Second)
-			time.Sleep(10 * time.Millisecond)
-			for _, name := range []string{"n1", "n2", "n3", "n5", "n7"} {
-				list, problems := c.nodes[name].List(t.Context()), c.nodes[name].problems()
-				if list.Voters.Group != group || !list.Decided || len(problems) > 0 {
-					t.Errorf("rejoining after %v: %s lists %+v, and reports %v", rejoins, name, list, problems)
+			withVoters(t, func(t *testing.T, c *cluster) {
+				old := c.notes["n1"]
+				for _, name := range []string{"n4", "n5", "n6"} {
+					c.cut(name, true)
 				}
-			}
+				c.wipe("n1", "n2", "n3")
+				n5 := c.nodes["n5"]
+				time.AfterFunc(rejoins, func() {
+					c.cut("n5", false)
+					_ = n5.PostNotice("relayed", old[votersKey])
+				})
+				found(t, c.nodes["n1"], "n1", "n2", "n3")
+				group := c.nodes["n1"].List(t.Context()).Voters.Group
+				time.Sleep(rejoins + time.Minute)
+				c.start("n7") // it sees both groups at once
+				next(t, want(t, c.nodes["n7"], "db", Options{}), Got, 15*time.Second)
+				time.Sleep(10 * time.Millisecond)
+				for _, name := range []string{"n1", "n2", "n3", "n5", "n7"} {
+					list, problems := c.nodes[name].List(t.Context()), c.nodes[name].problems()
+					if list.Voters.Group != group || !list.Decided || len(problems) > 0 {
+						t.Errorf("rejoining after %v: %s lists %+v, and reports %v", rejoins, name, list, problems)
+					}
+				}
+			})
 		})
 	}
 }
@@ -172,28 +177,33 @@ func TestBootstrapWaitsOutForgottenLeases(t *testing.T) {
 
 // Three who found the voters at the same moment, as a script on every host does, end with one group, or with voters that can be founded again.
 func TestFoundedThreeTimesAtOnce(t *testing.T) {
-	for range 10 {
-		synctest.Test(t, func(t *testing.T) {
-			names := []string{"n1", "n2", "n3"}
-			c := newCluster(t, names...)
-			defer c.end()
-			var all sync.WaitGroup
-			for i, name := range names {
-				all.Go(func() {
-					time.Sleep(time.Duration(i) * 2 * time.Millisecond)
-					_ = c.nodes[name].Arrange(t.Context(), lead.Reconfiguration{Names: names, New: true}) // one of them may win
-				})
+	for round := range 10 {
+		t.Run(fmt.Sprint(round), func(t *testing.T) {
+			if round > 0 {
+				testtier.System(t)
 			}
-			all.Wait()
-			time.Sleep(3 * time.Second)
-			change, anew := c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names}), error(nil)
-			if change != nil {
-				anew = c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names, New: true})
-			}
-			if anew != nil {
-				t.Errorf("no command repairs the voters: %v; %v", change, anew)
-			}
-			next(t, want(t, c.nodes["n1"], "db", Options{}), Got, 15*time.Second)
+			synctest.Test(t, func(t *testing.T) {
+				names := []string{"n1", "n2", "n3"}
+				c := newCluster(t, names...)
+				defer c.end()
+				var all sync.WaitGroup
+				for i, name := range names {
+					all.Go(func() {
+						time.Sleep(time.Duration(i) * 2 * time.Millisecond)
+						_ = c.nodes[name].Arrange(t.Context(), lead.Reconfiguration{Names: names, New: true}) // one of them may win
+					})
+				}
+				all.Wait()
+				time.Sleep(3 * time.Second)
+				change, anew := c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names}), error(nil)
+				if change != nil {
+					anew = c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names, New: true})
+				}
+				if anew != nil {
+					t.Errorf("no command repairs the voters: %v; %v", change, anew)
+				}
+				next(t, want(t, c.nodes["n1"], "db", Options{}), Got, 15*time.Second)
+			})
 		})
 	}
 }

@@ -51,9 +51,12 @@ func keepsLead(t *testing.T, n *node) {
 }
 
 func TestFollowersForwardClaims(t *testing.T) {
-	for _, role := range []string{"follower", "non-voter"} {
+	for i, role := range []string{"follower", "non-voter"} {
 		for _, direction := range []string{"to", "from", "to and from"} {
 			t.Run(fmt.Sprintf("%s cut %s the Raft leader", role, direction), func(t *testing.T) {
+				if i > 0 {
+					testtier.System(t)
+				}
 				synctest.Test(t, func(t *testing.T) {
 					c, roles := threeVoters(t)
 					n, leader := roles[role], roles["leader"].name
@@ -99,9 +102,12 @@ func slowDown(t *testing.T, n *node, delay time.Duration, err error) {
 }
 
 func TestOneSlowDiskCostsNoLease(t *testing.T) {
-	for _, tc := range [][2]string{{"leader", "leader"}, {"leader", "non-voter"}, {"follower", "follower"}} {
+	for i, tc := range [][2]string{{"leader", "leader"}, {"leader", "non-voter"}, {"follower", "follower"}} {
 		for _, delay := range []time.Duration{300 * time.Millisecond, 900 * time.Millisecond, time.Hour} {
 			t.Run(fmt.Sprintf("%s saves in %v, %s holds", tc[0], delay, tc[1]), func(t *testing.T) {
+				if i > 0 {
+					testtier.System(t)
+				}
 				synctest.Test(t, func(t *testing.T) {
 					_, roles := threeVoters(t)
 					next(t, want(t, roles[tc[1]], "db", Options{}), Got, shortLease)
@@ -236,7 +242,7 @@ func congest(delay time.Duration, nodes ...*node) {
 }
 
 func TestOneCongestedUplink(t *testing.T) {
-	for _, tc := range []struct {
+	for i, tc := range []struct {
 		congested, holder string
 		delay             time.Duration
 	}{
@@ -246,6 +252,9 @@ func TestOneCongestedUplink(t *testing.T) {
 		{"non-voter", "non-voter", 2 * time.Second},
 	} {
 		t.Run(fmt.Sprint(tc), func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			synctest.Test(t, func(t *testing.T) {
 				_, roles := threeVoters(t)
 				candidate(t, roles[tc.holder], Options{Terms: lead.Terms{Priority: 9, Preempt: time.Second}})

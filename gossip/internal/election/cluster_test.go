@@ -3,6 +3,7 @@ package election
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"heartbeat/gossip/internal/election/lead"
+	"heartbeat/simulator/testtier"
 )
 
 // cluster is a few nodes whose letters and boards reach all others at once, in virtual time.
@@ -258,28 +260,33 @@ func TestHolderThatIsCutOffStopsBeforeTheNextBegins(t *testing.T) {
 // Whoever hears nobody would have a lead without knowing it, for as long as nobody else may take it.
 func TestWhoHearsNobodyGetsNothing(t *testing.T) {
 	for _, deaf := range []string{"n4", "n5"} { // the holder, and one that waits
-		for range 10 {
-			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t, "n1", "n2", "n3", "n4", "n5", "n6")
-				defer c.end()
-				found(t, c.nodes["n1"], "n1", "n2", "n3")
-				holder := want(t, c.nodes["n4"], "db", Options{})
-				next(t, holder, Got, 15*time.Second)
-				if deaf == "n5" {
-					next(t, want(t, c.nodes["n5"], "db", Options{}), Waiting, 5*time.Second)
+		for i := range 10 {
+			t.Run(fmt.Sprint(deaf, "/", i), func(t *testing.T) {
+				if i > 0 {
+					testtier.System(t)
 				}
-				other := want(t, c.nodes["n6"], "db", Options{})
-				next(t, other, Waiting, 5*time.Second)
-				c.deafen(deaf)
-				if deaf == "n5" {
-					time.Sleep(6 * time.Second)
-					c.kill("n4")
-				}
-				began := time.Now()
-				next(t, other, Got, 30*time.Second)
-				if passed := time.Since(began); passed > 11*time.Second {
-					t.Errorf("%s hears nobody, and n6 has the lead %v after the holder was in trouble, want a lease at most", deaf, passed)
-				}
+				synctest.Test(t, func(t *testing.T) {
+					c := newCluster(t, "n1", "n2", "n3", "n4", "n5", "n6")
+					defer c.end()
+					found(t, c.nodes["n1"], "n1", "n2", "n3")
+					holder := want(t, c.nodes["n4"], "db", Options{})
+					next(t, holder, Got, 15*time.Second)
+					if deaf == "n5" {
+						next(t, want(t, c.nodes["n5"], "db", Options{}), Waiting, 5*time.Second)
+					}
+					other := want(t, c.nodes["n6"], "db", Options{})
+					next(t, other, Waiting, 5*time.Second)
+					c.deafen(deaf)
+					if deaf == "n5" {
+						time.Sleep(6 * time.Second)
+						c.kill("n4")
+					}
+					began := time.Now()
+					next(t, other, Got, 30*time.Second)
+					if passed := time.Since(began); passed > 11*time.Second {
+						t.Errorf("%s hears nobody, and n6 has the lead %v after the holder was in trouble, want a lease at most", deaf, passed)
+					}
+				})
 			})
 		}
 	}
@@ -510,42 +517,47 @@ func TestDiskOfAVoterUnderAnotherName(t *testing.T) {
 // A voter that does not know any more what it has promised says so, and a new one takes its place as soon as somebody names the voters again.
 func TestVoterThatHasForgotten(t *testing.T) {
 	for _, damaged := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			names := []string{"n1", "n2", "n3"}
-			c := newCluster(t, names...)
-			defer c.end()
-			found(t, c.nodes["n1"], names...)
-			next(t, want(t, c.nodes["n1"], "db", Options{}), Got, 15*time.Second)
-			time.Sleep(time.Second)
-			told := c.nodes["n1"].List(t.Context()).Told
-			victim := names[slices.IndexFunc(names, func(name string) bool { return name != "n1" && !told[name].Leads })]
-			disk := filepath.Join(c.dir, victim)
-			backup, err := os.ReadFile(disk)
-			if err != nil {
-				t.Fatal(err)
+		t.Run(fmt.Sprint("damaged ", damaged), func(t *testing.T) {
+			if !damaged {
+				testtier.System(t)
 			}
-			time.Sleep(30 * time.Second)
-			c.kill(victim)
-			if damaged {
-				backup = append([]byte("hbvoter1"), make([]byte, 100)...)
-			}
-			if err := os.WriteFile(disk, backup, 0o600); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := c.open(victim); (err != nil) != damaged {
-				t.Errorf("opening the voter: %v", err)
-			}
-			time.Sleep(time.Minute)
-			if s := c.nodes["n1"].List(t.Context()).Told[victim]; !strings.Contains(s.Trouble, "run") || !strings.Contains(s.Trouble, "heartbeat lead voters") {
-				t.Errorf("%s tells %+v, want what to do", victim, s)
-			}
-			if err := c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names}); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(time.Minute)
-			if s := c.nodes["n1"].List(t.Context()).Told[victim]; !s.Led || s.ID == told[victim].ID || len(s.Members) != 3 {
-				t.Errorf("%s tells %+v, want a new voter among three", victim, s)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				names := []string{"n1", "n2", "n3"}
+				c := newCluster(t, names...)
+				defer c.end()
+				found(t, c.nodes["n1"], names...)
+				next(t, want(t, c.nodes["n1"], "db", Options{}), Got, 15*time.Second)
+				time.Sleep(time.Second)
+				told := c.nodes["n1"].List(t.Context()).Told
+				victim := names[slices.IndexFunc(names, func(name string) bool { return name != "n1" && !told[name].Leads })]
+				disk := filepath.Join(c.dir, victim)
+				backup, err := os.ReadFile(disk)
+				if err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(30 * time.Second)
+				c.kill(victim)
+				if damaged {
+					backup = append([]byte("hbvoter1"), make([]byte, 100)...)
+				}
+				if err := os.WriteFile(disk, backup, 0o600); err != nil {
+					t.Fatal(err)
+				}
+				if _, err := c.open(victim); (err != nil) != damaged {
+					t.Errorf("opening the voter: %v", err)
+				}
+				time.Sleep(time.Minute)
+				if s := c.nodes["n1"].List(t.Context()).Told[victim]; !strings.Contains(s.Trouble, "run") || !strings.Contains(s.Trouble, "heartbeat lead voters") {
+					t.Errorf("%s tells %+v, want what to do", victim, s)
+				}
+				if err := c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names}); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Minute)
+				if s := c.nodes["n1"].List(t.Context()).Told[victim]; !s.Led || s.ID == told[victim].ID || len(s.Members) != 3 {
+					t.Errorf("%s tells %+v, want a new voter among three", victim, s)
+				}
+			})
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/election/lead"
+	"heartbeat/simulator/testtier"
 )
 
 // withdrawCandidate stops a candidate as `lead run` does, which waits only briefly for the voters.
@@ -28,10 +29,13 @@ func (c *cluster) followers() []string {
 // TestGrantToAWithdrawnCandidatePassesOn.
 func TestStoppedCandidateBlocksNoLead(t *testing.T) {
 	const number = 101
-	for _, tt := range []struct{ raftLeaderStops, callerStopsFirst bool }{
+	for i, tt := range []struct{ raftLeaderStops, callerStopsFirst bool }{
 		{false, false}, {false, true}, {true, false}, {true, true},
 	} {
 		t.Run(fmt.Sprintf("%+v", tt), func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			for delay := time.Millisecond / 2; delay < 50*time.Millisecond; delay += 3 * time.Millisecond {
 				withVoters(t, func(t *testing.T, c *cluster) {
 					first := c.campaign("n6", lead.Terms{})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/election/lead"
+	"heartbeat/simulator/testtier"
 )
 
 // runner starts and finishes runs under one lease.
@@ -44,6 +45,7 @@ func (c *cluster) skew(name string, by time.Duration) {
 }
 
 func TestForgottenRunsAreNotRepeated(t *testing.T) {
+	testtier.System(t)
 	withVoters(t, func(t *testing.T, c *cluster) {
 		r, first := newRunner(c), time.Now().Add(-time.Hour)
 		minute := func(n int) string { return at(first.Add(time.Duration(n) * time.Minute)) }
@@ -107,6 +109,7 @@ func TestRunsAreDueByTheMajorityOfClocks(t *testing.T) {
 }
 
 func TestRunsRecordedUnderWrongClocksBlockNoOthers(t *testing.T) {
+	testtier.System(t)
 	withVoters(t, func(t *testing.T, c *cluster) {
 		r := newRunner(c)
 		for _, skew := range []time.Duration{24 * time.Hour, 0} {
@@ -135,6 +138,7 @@ func TestFreeLeadIsNotGrantedToADeafNode(t *testing.T) {
 
 // The moment at which the candidate stops waiting sweeps across its first claim, the commit and the grant.
 func TestGrantToAWithdrawnCandidatePassesOn(t *testing.T) {
+	testtier.System(t)
 	withVoters(t, func(t *testing.T, c *cluster) {
 		time.Sleep(time.Minute)
 		for i := range uint64(40) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/election/lead"
+	"heartbeat/simulator/testtier"
 )
 
 func (c *cluster) write(node string, token uint64, w lead.Write) lead.Result {
@@ -116,6 +117,9 @@ func TestRunsAreNotRepeated(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "named" {
+				testtier.System(t)
+			}
 			withVoters(t, func(t *testing.T, c *cluster) {
 				for i, s := range steps {
 					time.Sleep(s.after)
@@ -142,6 +146,7 @@ func TestRunsAreNotRepeated(t *testing.T) {
 }
 
 func TestRecordsAreRefusedRatherThanEvicted(t *testing.T) {
+	testtier.System(t)
 	withVoters(t, func(t *testing.T, c *cluster) {
 		write := func(n int, w lead.Write) error {
 			_, err := c.nodes["n4"].Write(t.Context(), fmt.Sprint("lead", n), 0, w)

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 var groupSeeds = flag.Uint64("group-seeds", 40, "how many seeds TestRandomGroups runs")
@@ -145,6 +147,7 @@ func randomFault(size int, rng *rand.Rand) network {
 
 // Two faults may overlap in any way. No working link is called faulty, and no faulty one is left out without a word.
 func TestRandomGroups(t *testing.T) {
+	testtier.System(t)
 	incomplete := uint64(0)
 	for seed := range *groupSeeds {
 		rng := rand.New(rand.NewPCG(seed, 0))

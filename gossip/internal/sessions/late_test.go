@@ -27,6 +27,9 @@ func TestLateReplicaRevivesNoClosedSession(t *testing.T) {
 		"its run has left the history":        append([]string{"mute n2", "close"}, slices.Repeat([]string{"crash"}, 34)...),
 	} {
 		t.Run(name, func(t *testing.T) {
+			if len(steps) > 4 {
+				testtier.System(t)
+			}
 			synctest.Test(t, func(t *testing.T) {
 				c := newClusterWith(3, testConfig, t.TempDir())
 				defer c.end()

@@ -155,6 +155,7 @@ func TestOwnerLosesItsDiskRightAfterARestart(t *testing.T) {
 
 // More than one round of letters: replication, the return to a restarted owner and the takeover all continue.
 func TestLargeQueueChangesHands(t *testing.T) {
+	testtier.System(t)
 	synctest.Test(t, func(t *testing.T) {
 		const count = 12_000
 		c := newCluster(3)

@@ -93,7 +93,7 @@ func TestNodeThatIsCutOffSaysSo(t *testing.T) {
 	for _, size := range []int{3, 5, 12, 30, 50} {
 		for _, detector := range gossip.Detectors() {
 			t.Run(fmt.Sprintf("%d/%s", size, detector), func(t *testing.T) {
-				if size > 12 {
+				if size > 3 {
 					testtier.System(t)
 				}
 				cfg := gossip.LAN()

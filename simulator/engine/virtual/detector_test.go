@@ -148,21 +148,26 @@ func TestKillIsNoticedAtOnce(t *testing.T) {
 // Each end of the cut needs the other's testimony for a quorum, and may have to ask for it (rule 4).
 func TestKillBesideACutLinkAndAPausedWitness(t *testing.T) {
 	for seed := range uint64(8) {
-		onLANCluster(t, 5, seed, time.Second, func(c *lanCluster) error {
-			role := rand.New(rand.NewPCG(seed, 1)).Perm(5)
-			a, b, paused, killed := role[0], role[1], role[3], role[4]
-			c.cut(func(from, to int, _ fabric.Proto) bool { return from == a && to == b || from == b && to == a })
-			time.Sleep(15 * time.Second)
-			c.endpoints[paused].Freeze()
-			time.Sleep(200 * time.Millisecond)
-			c.endpoints[killed].Kill()
-			time.Sleep(3 * time.Second)
-			for _, i := range role[:3] {
-				if m, _ := c.nodes[i].View().Member(fmt.Sprint("n", killed)); !isFailed(m) {
-					return fmt.Errorf("n%d sees the killed %s as %v", i, m.Name, m.State)
-				}
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			if seed > 1 {
+				testtier.System(t)
 			}
-			return nil
+			onLANCluster(t, 5, seed, time.Second, func(c *lanCluster) error {
+				role := rand.New(rand.NewPCG(seed, 1)).Perm(5)
+				a, b, paused, killed := role[0], role[1], role[3], role[4]
+				c.cut(func(from, to int, _ fabric.Proto) bool { return from == a && to == b || from == b && to == a })
+				time.Sleep(15 * time.Second)
+				c.endpoints[paused].Freeze()
+				time.Sleep(200 * time.Millisecond)
+				c.endpoints[killed].Kill()
+				time.Sleep(3 * time.Second)
+				for _, i := range role[:3] {
+					if m, _ := c.nodes[i].View().Member(fmt.Sprint("n", killed)); !isFailed(m) {
+						return fmt.Errorf("n%d sees the killed %s as %v", i, m.Name, m.State)
+					}
+				}
+				return nil
+			})
 		})
 	}
 }
@@ -173,17 +178,22 @@ func TestBriefOutageIsUnreachableButNotFailed(t *testing.T) {
 		outage     time.Duration
 	}{{3, 2, 4500 * time.Millisecond}, {12, 11, 4500 * time.Millisecond}, {12, 9, 4 * time.Second}} {
 		for seed := range uint64(4) {
-			onLANCluster(t, tc.size, seed, 35*time.Second, func(c *lanCluster) error {
-				c.cut(func(from, to int, _ fabric.Proto) bool { return from < tc.from != (to < tc.from) })
-				err := c.allSee(tc.outage, tc.size-1, "unreachable", isUnreachable)
-				if err != nil && tc.from == tc.size-1 {
-					return err
+			t.Run(fmt.Sprint(tc, ", seed ", seed), func(t *testing.T) {
+				if seed > 0 || tc.size > 3 {
+					testtier.System(t)
 				}
-				c.cut(func(int, int, fabric.Proto) bool { return false })
-				if err := c.allSee(20*time.Second, tc.from, "alive", isAlive); err != nil {
-					return err
-				}
-				return c.wantFailures(0)
+				onLANCluster(t, tc.size, seed, 35*time.Second, func(c *lanCluster) error {
+					c.cut(func(from, to int, _ fabric.Proto) bool { return from < tc.from != (to < tc.from) })
+					err := c.allSee(tc.outage, tc.size-1, "unreachable", isUnreachable)
+					if err != nil && tc.from == tc.size-1 {
+						return err
+					}
+					c.cut(func(int, int, fabric.Proto) bool { return false })
+					if err := c.allSee(20*time.Second, tc.from, "alive", isAlive); err != nil {
+						return err
+					}
+					return c.wantFailures(0)
+				})
 			})
 		}
 	}

@@ -74,6 +74,7 @@ func TestLastingDelayIsOneIncident(t *testing.T) {
 
 // Each pause makes a few routine probes late, which prompts tests that find nothing.
 func TestOccasionalPausesHideNoSlowHost(t *testing.T) {
+	testtier.System(t)
 	const timeline = `network: {latency: 1ms}
 timeline:
   - {at: 0s, for: 600ms, every: 13300ms, times: 90, pause: {nodes: one}}

@@ -213,6 +213,7 @@ func TestSplitsHealWheneverTheyEnd(t *testing.T) {
 }
 
 func TestWithoutHealingASplitStays(t *testing.T) {
+	testtier.System(t)
 	divide(t, func(c *gossip.Config) { c.HealInterval = 0 }, func(d *divided) {
 		d.form(6)
 		d.cut.Store(true)
@@ -230,6 +231,9 @@ func TestWithoutHealingASplitStays(t *testing.T) {
 func TestSplitHealsThoughBothSidesHaveChanged(t *testing.T) {
 	for _, lasts := range []time.Duration{25 * time.Second, 3 * time.Minute} {
 		t.Run(lasts.String(), func(t *testing.T) {
+			if lasts > time.Minute {
+				testtier.System(t)
+			}
 			divide(t, nil, func(d *divided) {
 				d.form(8)
 				d.cut.Store(true)
@@ -379,6 +383,7 @@ func TestJoiningThroughANameAsksFewOfItsAddresses(t *testing.T) {
 
 // A node of a whole cluster sleeps for as many intervals as there are members. A failure wakes it.
 func TestAFailureWakesHealing(t *testing.T) {
+	testtier.System(t)
 	const size, interval = 8, 10 * time.Minute
 	divide(t, func(c *gossip.Config) { c.HealInterval = interval }, func(d *divided) {
 		d.form(size)

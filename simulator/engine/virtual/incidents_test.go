@@ -218,6 +218,7 @@ func TestFaultThatStatusFindsIsRecorded(t *testing.T) {
 
 // The observer does not inquire into the loss of a single host by itself.
 func TestLossyHostThatStatusNamesIsRecorded(t *testing.T) {
+	testtier.System(t)
 	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
 		runLinks(t, 9, seed, "", "for: 2m, link: {from: n1..n8, to: n9, loss: 25%, both: true}", func(r linkRun) {
 			var asking sync.WaitGroup
@@ -238,7 +239,7 @@ func TestLossyHostThatStatusNamesIsRecorded(t *testing.T) {
 
 func TestLightLossIsAdvice(t *testing.T) {
 	const uplink = "link: {from: n1..n6, to: n7..n9, both: true, "
-	for _, tc := range []struct {
+	for i, tc := range []struct {
 		fault string
 		after time.Duration
 		want  bool
@@ -248,15 +249,20 @@ func TestLightLossIsAdvice(t *testing.T) {
 		{"for: 40s, " + uplink + "cut: true}", time.Minute, false},
 		{"for: 40s, link: {from: n1..n3, to: n7..n9, both: true, cut: true}", time.Minute, false},
 	} {
-		for seed := uint64(1); seed <= *incidentSeeds; seed++ {
-			runLinks(t, 9, seed, "", tc.fault, func(r linkRun) {
-				time.Sleep(tc.after)
-				status := r.status(t, 1)
-				if got := strings.Contains(fmt.Sprint(status.Problems), "packet_loss"); got != tc.want {
-					t.Errorf("%s, seed %d: %s %+v", tc.fault, seed, status.Headline, status.Problems)
-				}
-			})
-		}
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
+			for seed := uint64(1); seed <= *incidentSeeds; seed++ {
+				runLinks(t, 9, seed, "", tc.fault, func(r linkRun) {
+					time.Sleep(tc.after)
+					status := r.status(t, 1)
+					if got := strings.Contains(fmt.Sprint(status.Problems), "packet_loss"); got != tc.want {
+						t.Errorf("%s, seed %d: %s %+v", tc.fault, seed, status.Headline, status.Problems)
+					}
+				})
+			}
+		})
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 func (r linkRun) why(t *testing.T, node int, name string) (why httpapi.Why) {
@@ -30,7 +31,7 @@ func runTimeline(t *testing.T, timeline string, f func(linkRun)) {
 const deafN5 = "link: {from: n1..n4, to: n5, cut: true}"
 
 func TestWhyEndsWithThePresent(t *testing.T) {
-	for _, c := range []struct {
+	for i, c := range []struct {
 		timeline, want string
 		within         time.Duration
 	}{
@@ -46,20 +47,26 @@ func TestWhyEndsWithThePresent(t *testing.T) {
 		{"{at: 25s, for: 1m, link: {from: n1..n4, to: n5, cut: true, only: udp}}, {at: 25s, kill: n5}", "stopped", 2 * time.Second},
 		{"{at: 0s, for: 2s, pause: n5}", "", 0},
 	} {
-		runTimeline(t, c.timeline, func(r linkRun) {
-			time.Sleep(30 * time.Second)
-			began, got := time.Now(), ""
-			if now := r.why(t, 0, "n5").Present; now != nil {
-				got = now.Result
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			if i > 3 {
+				testtier.System(t)
 			}
-			if took := time.Since(began); got != c.want || took > c.within {
-				t.Errorf("%s: the probe found %q after %v, want %q", c.timeline, got, took, c.want)
-			}
+			runTimeline(t, c.timeline, func(r linkRun) {
+				time.Sleep(30 * time.Second)
+				began, got := time.Now(), ""
+				if now := r.why(t, 0, "n5").Present; now != nil {
+					got = now.Result
+				}
+				if took := time.Since(began); got != c.want || took > c.within {
+					t.Errorf("%s: the probe found %q after %v, want %q", c.timeline, got, took, c.want)
+				}
+			})
 		})
 	}
 }
 
 func TestReadersCauseNoFloodOfProbes(t *testing.T) {
+	testtier.System(t)
 	for _, timeline := range []string{"{at: 0s, kill: n5}", "{at: 0s, kill: {nodes: n5, machine: true}}"} {
 		runTimeline(t, timeline, func(r linkRun) {
 			const seconds = 20
@@ -126,6 +133,7 @@ func TestStatusNamesAHostThatKeepsCrashing(t *testing.T) {
 }
 
 func TestLossThatBeginsOnSlowLinksIsNamed(t *testing.T) {
+	testtier.System(t)
 	const links = "from: n1..n2, to: n3..n5, both: true"
 	runTimeline(t, "{at: 0s, for: 10m, link: {"+links+", delay: 110ms}}, {at: 3m, for: 5m, link: {"+links+", loss: 20%}}", func(r linkRun) {
 		namesLoss := func() bool {
@@ -145,13 +153,18 @@ func TestLossThatBeginsOnSlowLinksIsNamed(t *testing.T) {
 
 func TestOneLinkFaultDoesNotHideBlockedTCP(t *testing.T) {
 	const noTCP = "{at: 20s, for: 10m, link: {from: n5, to: n1..n4, both: true, cut: true, only: tcp}}"
-	for _, first := range []string{"delay: 200ms", "cut: true, only: udp"} {
-		runTimeline(t, "{at: 0s, for: 10m, link: {from: n2, to: [n1, n3, n4, n5], both: true, "+first+"}}, "+noTCP, func(r linkRun) {
-			time.Sleep(110 * time.Second)
-			status := r.status(t, 0)
-			if !hasKind(status.Incidents, "tcp-blocked") || len(problemsWithCode(status, "repeated_suspicions_seen")) > 0 {
-				t.Errorf("beside %s: %s: %+v", first, status.Headline, status.Problems)
+	for i, first := range []string{"delay: 200ms", "cut: true, only: udp"} {
+		t.Run(first, func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
 			}
+			runTimeline(t, "{at: 0s, for: 10m, link: {from: n2, to: [n1, n3, n4, n5], both: true, "+first+"}}, "+noTCP, func(r linkRun) {
+				time.Sleep(110 * time.Second)
+				status := r.status(t, 0)
+				if !hasKind(status.Incidents, "tcp-blocked") || len(problemsWithCode(status, "repeated_suspicions_seen")) > 0 {
+					t.Errorf("beside %s: %s: %+v", first, status.Headline, status.Problems)
+				}
+			})
 		})
 	}
 }

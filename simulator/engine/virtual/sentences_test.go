@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/httpapi"
+	"heartbeat/simulator/testtier"
 )
 
 func problemsWithCode(status httpapi.Status, code string) []httpapi.StatusProblem {
@@ -18,7 +19,7 @@ func TestBriefOutagesNameTheirHost(t *testing.T) {
 	const format = "version: 1\nname: outages\ncluster: {nodes: 5, join: {converged: true}, warmup: 10s}\nduration: 20m\n" +
 		"network: {latency: 1ms, loss: %s}\n%s\n"
 	const isolate = "partition: {shape: isolate, node: n5}"
-	for _, c := range []struct {
+	for i, c := range []struct {
 		name, loss, timeline string
 		after                time.Duration
 		want                 []string
@@ -32,15 +33,20 @@ func TestBriefOutagesNameTheirHost(t *testing.T) {
 		{"loss everywhere", "35%", "", 2 * time.Minute, nil},
 	} {
 		for seed := range uint64(2) {
-			runLinkScenario(t, fmt.Sprintf(format, c.loss, c.timeline), 5, seed+1, func(r linkRun) {
-				time.Sleep(c.after)
-				var named []string
-				for _, p := range problemsWithCode(r.status(t, 0), "repeated_suspicions_seen") {
-					named = append(named, p.Subject)
+			t.Run(fmt.Sprint(c.name, ", seed ", seed+1), func(t *testing.T) {
+				if i > 0 || seed > 0 {
+					testtier.System(t)
 				}
-				if !slices.Equal(named, c.want) {
-					t.Errorf("%s, seed %d: status names %v, want %v", c.name, seed+1, named, c.want)
-				}
+				runLinkScenario(t, fmt.Sprintf(format, c.loss, c.timeline), 5, seed+1, func(r linkRun) {
+					time.Sleep(c.after)
+					var named []string
+					for _, p := range problemsWithCode(r.status(t, 0), "repeated_suspicions_seen") {
+						named = append(named, p.Subject)
+					}
+					if !slices.Equal(named, c.want) {
+						t.Errorf("%s, seed %d: status names %v, want %v", c.name, seed+1, named, c.want)
+					}
+				})
 			})
 		}
 	}
@@ -62,6 +68,7 @@ func TestBlockedTCPIsOneProblem(t *testing.T) {
 
 // The loss is sampled, so about three answers in a hundred call the fault unknown or slow.
 func TestDelayHidesNoLoss(t *testing.T) {
+	testtier.System(t)
 	const fault = "for: 5m, link: {from: n1..n3, to: n4..n6, both: true, delay: 110ms, loss: 15%}"
 	const seeds, mostMisses = 9, 3
 	var misses []string

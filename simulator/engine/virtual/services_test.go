@@ -108,6 +108,7 @@ func killServers(nodes []*node) {
 
 // Two survivors of five have too few witnesses for a quick verdict, and must not wait for one.
 func TestRefusingServersLeaveTheListQuickly(t *testing.T) {
+	testtier.System(t)
 	var took []time.Duration
 	for seed := range max(9, uint64(*boardSeeds)) {
 		withBoards(t, seed+1, withWeb(5, "30s", "kill: {nodes: n3..n5}"), func(ctx context.Context, p *play) {

@@ -22,7 +22,7 @@ func runSteady(t *testing.T, nodes int, warmup, network string, f func(linkRun))
 
 // Each limit is well above the figure in measurements.md, and below the traffic without the mechanism.
 func TestLastingConditionsAreCheap(t *testing.T) {
-	for _, c := range []struct {
+	for i, c := range []struct {
 		name, network string
 		most          float64 // UDP packets per node and second
 	}{
@@ -31,14 +31,19 @@ func TestLastingConditionsAreCheap(t *testing.T) {
 		{"a lossy host", "network: {latency: 1ms}\nzones: {bad: {nodes: n6, loss: 15%}}", 8},
 		{"heavy loss", "network: {latency: 1ms, loss: 40%}", 18},
 	} {
-		runSteady(t, 6, "3m", c.network, func(r linkRun) {
-			rates := r.rates(packetsSent)
-			time.Sleep(2 * time.Minute)
-			mean, _ := rates()
-			t.Logf("%s: %.1f packets per node and second", c.name, mean)
-			if mean > c.most {
-				t.Errorf("%s: want at most %.1f", c.name, c.most)
+		t.Run(c.name, func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
 			}
+			runSteady(t, 6, "3m", c.network, func(r linkRun) {
+				rates := r.rates(packetsSent)
+				time.Sleep(2 * time.Minute)
+				mean, _ := rates()
+				t.Logf("%s: %.1f packets per node and second", c.name, mean)
+				if mean > c.most {
+					t.Errorf("%s: want at most %.1f", c.name, c.most)
+				}
+			})
 		})
 	}
 }
@@ -85,6 +90,7 @@ func TestCutBetweenRegionsIsRecordedUnasked(t *testing.T) {
 
 // The first delay prompts more tests than the budget for slow links has, and the congestion cancels them.
 func TestPastDelayHidesNoSlowHost(t *testing.T) {
+	testtier.System(t)
 	const timeline = `network: {latency: 1ms}
 timeline:
   - {at: 0s, for: 100s, link: {from: all, to: all, delay: 170ms}}

@@ -11,6 +11,7 @@ import (
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/simulator/engine/virtual/fabric"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 func TestOutageBesideAnOldFailureHasItsOwnEvents(t *testing.T) {
@@ -106,7 +107,7 @@ func incidentsOf(n *gossip.Node) (events []string) {
 
 // n5 is killed, and n4 loses power some seconds later. These are two outages, and n1 then restarts.
 func TestRestartEndsOnlyTheOutagesThatAreOver(t *testing.T) {
-	for _, c := range []struct {
+	for i, c := range []struct {
 		name       string
 		stop, back []int
 		want       []string
@@ -117,6 +118,9 @@ func TestRestartEndsOnlyTheOutagesThatAreOver(t *testing.T) {
 		{"one has returned", []int{0}, []int{3, 0}, []string{"ended n4"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 				r := harness.NewRestarts(t, net, 5, harness.Settled)
 				r.Host(4).Kill()

@@ -9,6 +9,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/membership"
+	"heartbeat/simulator/testtier"
 )
 
 // inHalves runs a test on four nodes, of which n1 and n4 own sessions. Their IDs begin with the owner's name.
@@ -34,8 +35,13 @@ func pendingOn(nodes []*gossip.Node) (releases int) {
 }
 
 func TestOnlyOneOfTwoEqualHalvesReleases(t *testing.T) {
-	for _, age := range []time.Duration{2 * time.Second, time.Minute} {
-		t.Run(fmt.Sprint("a cluster of ", age), func(t *testing.T) { inHalves(t, age, testEqualSplit) })
+	for i, age := range []time.Duration{2 * time.Second, time.Minute} {
+		t.Run(fmt.Sprint("a cluster of ", age), func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
+			inHalves(t, age, testEqualSplit)
+		})
 	}
 }
 

@@ -222,6 +222,7 @@ func TestVoterCatchesUpWhereLargeMessagesVanish(t *testing.T) {
 }
 
 func TestChannelAddsNothingToAnIdleCluster(t *testing.T) {
+	testtier.System(t)
 	harness.InFilteredCluster(t, "4 nodes", 4, nil, func(t *testing.T, c *harness.Filtered) {
 		c.Bootstrap()
 		c.Lead(3, "db", 10*time.Second)
@@ -259,6 +260,7 @@ func TestDeadVoterIsNotDialed(t *testing.T) {
 }
 
 func TestReturnSpreadsWithoutUDP(t *testing.T) {
+	testtier.System(t)
 	harness.InFilteredCluster(t, "a host is frozen until its verdict", 20, nil, func(t *testing.T, c *harness.Filtered) {
 		others := c.Nodes[:19]
 		await := func(limit time.Duration, ok func(verdicts int) bool) {

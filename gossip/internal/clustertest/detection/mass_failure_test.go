@@ -74,6 +74,7 @@ func TestHealingRevivesNoDeadMember(t *testing.T) {
 }
 
 func TestMemberThatTakesNoPartLearnsOfAMassFailure(t *testing.T) {
+	testtier.System(t)
 	edit := func(c *gossip.Config) {
 		if c.Name == "n2" {
 			c.Detector = gossip.DetectorMemberlist

@@ -11,6 +11,7 @@ import (
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // countVerdicts runs until the node closes.
@@ -30,7 +31,7 @@ func TestTimeoutsHoldInClustersOfTwoAndThree(t *testing.T) {
 	cut := func(net *gossiptest.Network, h *gossiptest.Host) { net.Partition(h) }
 	longSilence := func(c *gossip.Config) { c.VerdictSilence = 12 * time.Second }
 	longStall := func(c *gossip.Config) { c.VerdictStall = 12 * time.Second }
-	for _, c := range []struct {
+	for i, c := range []struct {
 		name              string
 		fault             func(*gossiptest.Network, *gossiptest.Host)
 		edit              func(*gossip.Config)
@@ -45,6 +46,9 @@ func TestTimeoutsHoldInClustersOfTwoAndThree(t *testing.T) {
 	} {
 		for size := 2; size <= 3; size++ {
 			t.Run(fmt.Sprint(c.name, " among ", size), func(t *testing.T) {
+				if i > 0 {
+					testtier.System(t)
+				}
 				for phase := range 4 { // of the fault within the probe intervals
 					gossiptest.Run(t, uint64(phase+1), func(t *testing.T, net *gossiptest.Network) {
 						r := harness.NewRestartsWith(t, net, size, 35*time.Second+time.Duration(phase)*450*ms, c.edit)

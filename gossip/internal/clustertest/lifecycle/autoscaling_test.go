@@ -126,20 +126,25 @@ func TestHealingIgnoresDeadNames(t *testing.T) {
 
 func TestSeedWithoutSeedsIsFetchedAfterARestart(t *testing.T) {
 	for _, size := range []int{2, 3, 12} {
-		gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
-			f := harness.NewFleet(t, net, size, nil)
-			for _, down := range []time.Duration{time.Second, 90 * time.Second} {
-				time.Sleep(20 * time.Second)
-				if err := f.Nodes[0].Leave(t.Context()); err != nil {
-					t.Fatal(err)
-				}
-				f.Nodes[0].Close()
-				time.Sleep(down)
-				f.Nodes[0] = f.Start("n1", harness.FleetSeed, false)
-				if took := f.Converge(); took > 5*time.Second {
-					t.Errorf("%d members, down for %v: back after %v", size, down, took)
-				}
+		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
+			if size > 3 {
+				testtier.System(t)
 			}
+			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+				f := harness.NewFleet(t, net, size, nil)
+				for _, down := range []time.Duration{time.Second, 90 * time.Second} {
+					time.Sleep(20 * time.Second)
+					if err := f.Nodes[0].Leave(t.Context()); err != nil {
+						t.Fatal(err)
+					}
+					f.Nodes[0].Close()
+					time.Sleep(down)
+					f.Nodes[0] = f.Start("n1", harness.FleetSeed, false)
+					if took := f.Converge(); took > 5*time.Second {
+						t.Errorf("%d members, down for %v: back after %v", size, down, took)
+					}
+				}
+			})
 		})
 	}
 }

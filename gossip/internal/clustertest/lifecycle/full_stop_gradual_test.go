@@ -9,6 +9,7 @@ import (
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // n1 stops first, and so takes all others for stayers. Only n3 has saved the leave of n2, whose host stays down.
@@ -61,6 +62,9 @@ func TestHostThatBootsLateAfterASlowShutdownKeepsItsSessions(t *testing.T) {
 		"the probe interval of wan": {probeInterval: gossip.WAN().ProbeInterval, late: 2 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "the others start together" {
+				testtier.System(t)
+			}
 			files := t.TempDir()
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) { boot.test(t, net, files) })
 		})

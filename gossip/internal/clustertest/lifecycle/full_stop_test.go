@@ -70,8 +70,11 @@ var fullStops = []restartCase{
 }
 
 func TestFullStopHasOneMajority(t *testing.T) {
-	for _, c := range fullStops {
+	for i, c := range fullStops {
 		t.Run(c.name, func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 				c.run(harness.NewRestartsWith(t, net, c.size, 6*time.Minute, shortRetention))
 			})
@@ -198,29 +201,34 @@ func TestClusterWithoutSeedsReturnsAfterALongStop(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, keyed := range []bool{false, true} {
-		for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
-			for _, pause := range []time.Duration{time.Second, 72 * time.Hour} {
-				gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
-					r := harness.NewRestartsWith(t, net, 3, 5*time.Second, func(c *gossip.Config) {
-						if keyed {
-							c.Keyring, _ = gossip.NewKeyring(key) // it is valid
+		t.Run(fmt.Sprint("key ", keyed), func(t *testing.T) {
+			if keyed {
+				testtier.System(t)
+			}
+			for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+				for _, pause := range []time.Duration{time.Second, 72 * time.Hour} {
+					gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+						r := harness.NewRestartsWith(t, net, 3, 5*time.Second, func(c *gossip.Config) {
+							if keyed {
+								c.Keyring, _ = gossip.NewKeyring(key) // it is valid
+							}
+						})
+						r.Seeds = nil
+						r.Stop(0, 1, 2)
+						time.Sleep(pause)
+						for _, i := range order {
+							r.Run(i)
+							time.Sleep(3 * time.Second)
+						}
+						for _, n := range r.All {
+							if alive := n.View().Count(membership.Alive); alive != 3 {
+								t.Errorf("key %v, stopped for %v, %q: %s lists %d members", keyed, pause, r.Steps, n.Self().Name, alive)
+							}
 						}
 					})
-					r.Seeds = nil
-					r.Stop(0, 1, 2)
-					time.Sleep(pause)
-					for _, i := range order {
-						r.Run(i)
-						time.Sleep(3 * time.Second)
-					}
-					for _, n := range r.All {
-						if alive := n.View().Count(membership.Alive); alive != 3 {
-							t.Errorf("key %v, stopped for %v, %q: %s lists %d members", keyed, pause, r.Steps, n.Self().Name, alive)
-						}
-					}
-				})
+				}
 			}
-		}
+		})
 	}
 }
 
@@ -278,6 +286,7 @@ func TestServersThatReturnBesideNewWorkersReleaseSessions(t *testing.T) {
 
 // Two of five nodes lose power, and start again while their uplink is down.
 func TestResumedMinorityReleasesNoSession(t *testing.T) {
+	testtier.System(t)
 	files := t.TempDir()
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 		r := harness.RestartsOf(harness.NewFleet(t, net, 0, nil))
@@ -329,6 +338,7 @@ func TestPeersCannotCountANodeThatIsLoadingItsCheckpoint(t *testing.T) {
 
 // Gossip does not carry records, and the only node that has this one shares it with just a few.
 func TestOneNodeThatHeardALeaveSuffices(t *testing.T) {
+	testtier.System(t)
 	const size, hearer, absent = 30, 28, 29
 	for _, delay := range []time.Duration{2 * time.Second, time.Minute} {
 		t.Run(fmt.Sprint("it starts ", delay, " after the others"), func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 func randomKeyring(t *testing.T) *gossip.Keyring {
@@ -89,6 +90,7 @@ func TestLoneNodeReportsPlaintextPeers(t *testing.T) {
 
 // A host returns with another key. The cluster reports that if it expects the host back.
 func TestClusterReportsAMemberWithAnotherKey(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	reports := func(code string, nodes ...*gossip.Node) func() bool {
 		return func() bool {

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"sync/atomic"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"heartbeat/membership"
 	"heartbeat/simulator/engine/virtual/fabric"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // detour passes streams on to a node, whose answers it holds back until then.
@@ -100,18 +102,23 @@ func TestPendingTagUpdateDoesNotDelayALeave(t *testing.T) {
 // With the default retransmissions, gossip alone misses a member in about one of a hundred such leaves.
 func TestLeaveReachesEveryMemberOfASmallCluster(t *testing.T) {
 	for seed := range uint64(10) {
-		gossiptest.Run(t, seed, func(t *testing.T, net *gossiptest.Network) {
-			f := harness.NewFleet(t, net, 9, func(c *gossip.Config) { c.RetransmitMult = 2 })
-			time.Sleep(time.Minute)
-			if err := f.Nodes[0].Leave(t.Context()); err != nil {
-				t.Fatal(err)
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			if seed > 0 {
+				testtier.System(t)
 			}
-			time.Sleep(500 * time.Millisecond)
-			for _, n := range f.Nodes {
-				if m, _ := n.View().Member("n1"); m.State != membership.Left {
-					t.Errorf("%s lists n1 as %v", n.View().Self().Name, m.State)
+			gossiptest.Run(t, seed, func(t *testing.T, net *gossiptest.Network) {
+				f := harness.NewFleet(t, net, 9, func(c *gossip.Config) { c.RetransmitMult = 2 })
+				time.Sleep(time.Minute)
+				if err := f.Nodes[0].Leave(t.Context()); err != nil {
+					t.Fatal(err)
 				}
-			}
+				time.Sleep(500 * time.Millisecond)
+				for _, n := range f.Nodes {
+					if m, _ := n.View().Member("n1"); m.State != membership.Left {
+						t.Errorf("%s lists n1 as %v", n.View().Self().Name, m.State)
+					}
+				}
+			})
 		})
 	}
 }

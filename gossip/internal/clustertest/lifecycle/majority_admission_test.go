@@ -9,6 +9,7 @@ import (
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // retention replaces days in these tests. It is still longer than a restarted node's wait for its members.
@@ -289,8 +290,11 @@ var admissions = []restartCase{
 }
 
 func TestOnlyTheMajorityChangesWhoCounts(t *testing.T) {
-	for _, c := range admissions {
+	for i, c := range admissions {
 		t.Run(c.name, func(t *testing.T) {
+			if i > 1 {
+				testtier.System(t)
+			}
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 				c.run(harness.NewRestartsWith(t, net, c.size, c.age, func(c *gossip.Config) {
 					c.ForgetFailed, c.ForgetLeft = retention, retention
@@ -303,15 +307,20 @@ func TestOnlyTheMajorityChangesWhoCounts(t *testing.T) {
 // Each node admits by its own timer, and the side with the newcomers notices the partition only after seconds.
 func TestPartitionDuringAnAdmission(t *testing.T) {
 	for age := 22 * time.Second; age <= 34*time.Second; age += 3 * time.Second {
-		gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
-			r := harness.NewRestarts(t, net, 3, harness.Settled)
-			r.Join(2, 2, false)
-			time.Sleep(age)
-			r.Cut(0, 1)
-			time.Sleep(90 * time.Second)
-			if hosts := r.Deciding(); len(hosts) > 0 && hosts[0] < 2 && slices.Max(hosts) >= 2 {
-				t.Errorf("after a partition %v after the joins, the hosts %v take themselves for the majority", age, hosts)
+		t.Run(age.String(), func(t *testing.T) {
+			if age != 28*time.Second {
+				testtier.System(t)
 			}
+			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+				r := harness.NewRestarts(t, net, 3, harness.Settled)
+				r.Join(2, 2, false)
+				time.Sleep(age)
+				r.Cut(0, 1)
+				time.Sleep(90 * time.Second)
+				if hosts := r.Deciding(); len(hosts) > 0 && hosts[0] < 2 && slices.Max(hosts) >= 2 {
+					t.Errorf("after a partition %v after the joins, the hosts %v take themselves for the majority", age, hosts)
+				}
+			})
 		})
 	}
 }

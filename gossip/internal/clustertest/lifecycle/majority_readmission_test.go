@@ -139,8 +139,11 @@ var partialStops = []restartCase{
 }
 
 func TestStoppedMembersCountOnlyOnceReadmitted(t *testing.T) {
-	for _, c := range partialStops {
+	for i, c := range partialStops {
 		t.Run(c.name, func(t *testing.T) {
+			if i > 1 {
+				testtier.System(t)
+			}
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) { c.run(harness.NewRestarts(t, net, c.size, c.age)) })
 		})
 	}
@@ -258,6 +261,9 @@ func TestLaterOfTwoMembersReturnsAlone(t *testing.T) {
 	for gap := time.Duration(0); gap <= 1200*time.Millisecond; gap += 150 * time.Millisecond {
 		for later := range 2 {
 			t.Run(fmt.Sprintf("n%d stops %v later", later+1, gap), func(t *testing.T) {
+				if gap > 300*time.Millisecond {
+					testtier.System(t)
+				}
 				gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 					r := harness.NewRestarts(t, net, 2, time.Minute)
 					var stopping sync.WaitGroup
@@ -282,6 +288,9 @@ func TestLaterOfTwoMembersReturnsAlone(t *testing.T) {
 func TestLastOfALoopOfStopsReturnsAlone(t *testing.T) {
 	for size := 2; size <= 6; size++ {
 		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
+			if size > 3 {
+				testtier.System(t)
+			}
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 				r := harness.NewRestarts(t, net, size, time.Minute)
 				hosts := []int{0, 1, 2, 3, 4, 5}[:size]

@@ -200,8 +200,11 @@ var removals = []restartCase{
 }
 
 func TestTheMajorityRemovesFailedMembers(t *testing.T) {
-	for _, c := range removals {
+	for i, c := range removals {
 		t.Run(c.name, func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 				c.run(harness.NewRestartsWith(t, net, c.size, c.age, func(c *gossip.Config) {
 					c.ForgetFailed, c.ForgetLeft = 2*retention, 2*retention

@@ -10,10 +10,12 @@ import (
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // A record takes about 40 bytes. A worker gets the list from its seed, and from the two members that confirm its leave.
 func TestWorkerCopiesTheRecordsOnlyThreeTimes(t *testing.T) {
+	testtier.System(t)
 	t.Run("the seed's digest confirms the join", func(t *testing.T) { checkWorkerCost(t, nil) })
 	t.Run("its gossip does", func(t *testing.T) {
 		checkWorkerCost(t, func(c *gossip.Config) { c.SyncDigest, c.SyncInterval = false, 0 })
@@ -49,6 +51,7 @@ func checkWorkerCost(t *testing.T, edit func(*gossip.Config)) {
 }
 
 func TestLeaveAfterALongHistoryCopiesItOnce(t *testing.T) {
+	testtier.System(t)
 	const departed, bytesPerRecord = 600, 60
 	var records []membership.Record
 	for i := range departed {

@@ -11,11 +11,15 @@ import (
 	"heartbeat/gossip"
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 func TestStoppedMemberThatStaysAwayIsAProblem(t *testing.T) {
-	for _, size := range []int{3, 4, 16} {
+	for i, size := range []int{3, 4, 16} {
 		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 				r := harness.NewRestarts(t, net, size, harness.Settled)
 				r.ShutDown(1)

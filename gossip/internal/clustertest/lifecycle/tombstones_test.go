@@ -11,6 +11,7 @@ import (
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 func TestStaleNodeRevivesNoMember(t *testing.T) {
@@ -95,6 +96,7 @@ func TestPrunedMemberThatAnswersReturns(t *testing.T) {
 }
 
 func TestManyReturnsReviveNoDeadMember(t *testing.T) {
+	testtier.System(t)
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 		const current, stale, dead = 3, 24, 6
 		f := harness.NewFleet(t, net, current, nil)
@@ -285,9 +287,12 @@ func TestGossipFromBeforeASleepRevivesNoMember(t *testing.T) {
 }
 
 func TestStaleNodeLearnsOfMissedDepartures(t *testing.T) {
-	for _, departure := range []string{"left", "forced out", "pruned"} {
+	for i, departure := range []string{"left", "forced out", "pruned"} {
 		for _, restart := range []bool{false, true} {
 			t.Run(fmt.Sprint(departure, ", the others restart: ", restart), func(t *testing.T) {
+				if i > 0 {
+					testtier.System(t)
+				}
 				gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 					testMissedDeparture(harness.NewFleet(t, net, 4, nil), departure, restart)
 				})

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 // startNamed starts a run as the Raft leader and the log would, and returns its outcome.
@@ -21,6 +23,7 @@ func startNamed(table *Table, lead, id string) Outcome {
 }
 
 func TestFullTableForgetsNoNamedRun(t *testing.T) {
+	testtier.System(t)
 	table := &Table{Rows: map[string]Row{}}
 	want := func(lead, id string, outcome Outcome) {
 		t.Helper()

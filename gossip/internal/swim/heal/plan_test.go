@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"heartbeat/simulator/testtier"
 )
 
 func testPlan(seed uint64) *plan { return newPlan(time.Second, rand.New(rand.NewPCG(seed, 7))) }
@@ -69,6 +71,7 @@ func TestPauseIsJitteredAroundTheInterval(t *testing.T) {
 // Members fail and come back as they like: who stays failed is tried again
 // within as many attempts at members as there are failed ones, and so is each seed sooner or later.
 func TestNobodyIsStarved(t *testing.T) {
+	testtier.System(t)
 	rapid.Check(t, func(t *rapid.T) {
 		p := testPlan(rapid.Uint64().Draw(t, "seed"))
 		seeds := []string{"s1", "s2"}
