@@ -16,8 +16,8 @@ func changeText(view *membership.View, c incident.Change, duration time.Duration
 	span := cause.Span(duration)
 	switch c.State {
 	case incident.Started:
-		// Such a member's date is that of a saved list, which may have had it alive.
-		if slices.ContainsFunc(c.Lost.Names, func(name string) bool { return mayBeFromSavedList(view, name) }) {
+		// Such a date may be that of a saved list which had the members alive, even if their records are newer by now.
+		if c.Lost.Size > 0 && c.Since.Before(view.Self().FirstSeen) {
 			return "began before this node started: " + c.Message
 		}
 		return fmt.Sprintf("first seen %s ago: %s", span, c.Message)
@@ -74,12 +74,6 @@ func endOfOutage(view *membership.View, b incident.Brief, after string) string {
 		return fmt.Sprintf("the outage of %s ended%s: some are back, and the others left or were removed", who, after)
 	}
 	return "no longer tracked" + after + ": " + b.Message
-}
-
-// mayBeFromSavedList is no proof: a member that a state exchange has introduced has no incarnation either.
-func mayBeFromSavedList(view *membership.View, name string) bool {
-	member, _ := view.Member(name)
-	return member.State == membership.Failed && member.Incarnation == 0 && member.Since.Before(view.Self().FirstSeen)
 }
 
 func isAlive(m membership.Member) bool     { return m.State == membership.Alive }
