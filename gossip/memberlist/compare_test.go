@@ -178,6 +178,7 @@ func TestNewIPSpreadsByGossipOrStateExchange(t *testing.T) {
 
 // Of three nodes, one replaced and one plain member survive, so there is no quorum.
 func TestAPowerLossIsNoticedAsSoonAsByAPlainMember(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	var lags []float64
 	for seed := range uint64(21) {
@@ -232,6 +233,7 @@ func TestAReliableMessageReachesAPausedMember(t *testing.T) {
 }
 
 func TestIdleBytes(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	if got, base := idle.results(t, ours, 12, 1)[0], idle.results(t, plain, 12, 1)[0]; got > 1.2*base {
 		t.Errorf("an idle node sends %.0f B/s, and upstream %.0f", got, base)

@@ -44,7 +44,7 @@ func TestGuideListsTheDifferences(t *testing.T) {
 // has observed after each step.
 func TestDifferential(t *testing.T) {
 	differential(t, func(t *testing.T, h *history) {
-		if h.seed > 2 {
+		if h.seed > 0 {
 			testtier.System(t)
 		}
 		gossiptest.Run(t, h.seed, func(t *testing.T, n *gossiptest.Network) { h.run(t, n) })

@@ -210,6 +210,7 @@ func TestFoundedThreeTimesAtOnce(t *testing.T) {
 
 // Leads whose holders have died make room for others.
 func TestTableFullOfDeadLeads(t *testing.T) {
+	testtier.System(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "n1", "n2")
 		defer c.end()

@@ -278,6 +278,7 @@ func TestOneCongestedUplink(t *testing.T) {
 }
 
 func TestNothingMovesIfAllLinksAreSlow(t *testing.T) {
+	testtier.System(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, roles := threeVoters(t)
 		candidate(t, roles["non-voter"], Options{})

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/election/lead"
+	"heartbeat/simulator/testtier"
 )
 
 func TestReconfigurationKeepsALiveMajority(t *testing.T) {
 	const three, five = "n1 n2 n3", "n1 n2 n3 n4 n5"
-	for _, tc := range []struct {
+	for i, tc := range []struct {
 		from, dead, to string
 		cut            string // reaches only the operator's node
 		refusal        string
@@ -28,6 +29,9 @@ func TestReconfigurationKeepsALiveMajority(t *testing.T) {
 		{from: three, dead: "n3", to: five},
 	} {
 		t.Run(tc.from+" to "+tc.to, func(t *testing.T) {
+			if i > 0 {
+				testtier.System(t)
+			}
 			withVoters(t, func(t *testing.T, c *cluster) {
 				arrange := func(names string) error {
 					return c.nodes["n6"].Arrange(t.Context(), lead.Reconfiguration{Names: strings.Fields(names)})

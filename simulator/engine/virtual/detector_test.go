@@ -131,15 +131,20 @@ func TestKillIsNoticedAtOnce(t *testing.T) {
 		age             time.Duration
 	}{{2, 1, 35 * time.Second}, {3, 2, time.Second}, {20, 19, time.Second}, {10, 3, 35 * time.Second}} {
 		for seed := range uint64(3) {
-			onLANCluster(t, tc.size, seed, tc.age, func(c *lanCluster) error {
-				c.stop(tc.survivors, (*fabric.Endpoint).Kill)
-				if tc.size-tc.survivors == 1 {
-					if err := c.allSee(300*time.Millisecond, tc.survivors, "unreachable", isUnreachable); err != nil {
-						return err
-					}
-					return c.allSee(400*time.Millisecond, tc.survivors, "failed", isFailed)
+			t.Run(fmt.Sprint(tc, ", seed ", seed), func(t *testing.T) {
+				if seed > 0 {
+					testtier.System(t)
 				}
-				return c.allSee(time.Second, tc.survivors, "failed", isFailed)
+				onLANCluster(t, tc.size, seed, tc.age, func(c *lanCluster) error {
+					c.stop(tc.survivors, (*fabric.Endpoint).Kill)
+					if tc.size-tc.survivors == 1 {
+						if err := c.allSee(300*time.Millisecond, tc.survivors, "unreachable", isUnreachable); err != nil {
+							return err
+						}
+						return c.allSee(400*time.Millisecond, tc.survivors, "failed", isFailed)
+					}
+					return c.allSee(time.Second, tc.survivors, "failed", isFailed)
+				})
 			})
 		}
 	}

@@ -90,6 +90,7 @@ timeline:
 
 // The partition outlasts all suspicions, so only the healer can end it.
 func TestPartitionFromDistantMembersHeals(t *testing.T) {
+	testtier.System(t)
 	const timeline = `network: {latency: 230ms, jitter: 1ms}
 timeline:
   - {at: 0s, for: 2m, partition: {groups: [n1..n2]}}`

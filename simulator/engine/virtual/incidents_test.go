@@ -268,6 +268,7 @@ func TestLightLossIsAdvice(t *testing.T) {
 
 // A few lost echoes in a row must not make some of a bad host's links a cut, with groups drawn by chance.
 func TestHeavyLossIsNoCut(t *testing.T) {
+	testtier.System(t)
 	for seed := uint64(1); seed <= *incidentSeeds; seed++ {
 		runLinks(t, 20, seed, "", "for: 1m, link: {from: n3..n14, to: n2, loss: 70%}", func(r linkRun) {
 			time.Sleep(25 * time.Second)

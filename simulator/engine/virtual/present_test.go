@@ -110,6 +110,7 @@ func TestOneWayCutIsNotToldAfterItsEnd(t *testing.T) {
 }
 
 func TestStatusNamesAHostThatKeepsCrashing(t *testing.T) {
+	testtier.System(t)
 	for timeline, want := range map[string]string{
 		"{at: 0s, every: 10s, times: 5, restart: {nodes: n5, down: 2s}}":                 "n5",
 		"{at: 0s, every: 10s, times: 5, restart: {nodes: n5, down: 100ms}}":              "n5", // too brief for a verdict

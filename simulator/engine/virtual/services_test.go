@@ -37,6 +37,7 @@ func healthy(at *gossip.Node) (count int) {
 
 // 256 instances fail, or are drained, beside a tag that changes ten times a second.
 func TestBadNewsGoesFirst(t *testing.T) {
+	testtier.System(t)
 	const text = "version: 1\nname: test\ncluster: {nodes: 10}\nnetwork: {latency: 1ms, jitter: 500us, loss: 1%}\nduration: 50s\n"
 	check := func(err error) {
 		if err != nil {

@@ -55,6 +55,7 @@ func hasKind(incidents []httpapi.Incident, kind string) bool {
 const cutBetweenRegions = twoRegions + "timeline: [{at: 0s, for: 2m, link: {from: n2, to: n6, both: true, cut: true}}]"
 
 func TestDelayHidesNoCut(t *testing.T) {
+	testtier.System(t)
 	runSteady(t, 6, "2m", cutBetweenRegions, func(r linkRun) {
 		began := time.Now()
 		for _, step := range []struct {
@@ -75,6 +76,7 @@ func TestDelayHidesNoCut(t *testing.T) {
 }
 
 func TestCutBetweenRegionsIsRecordedUnasked(t *testing.T) {
+	testtier.System(t)
 	runSteady(t, 6, "2m", cutBetweenRegions, func(r linkRun) {
 		var states []string
 		for _, fields := range r.incidentsDuring(t, 3, 3*time.Minute) {

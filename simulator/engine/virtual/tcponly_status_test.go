@@ -4,9 +4,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"heartbeat/simulator/testtier"
 )
 
 func TestDeadHostHasNoBrokenLinksWhereOnlyTCPPasses(t *testing.T) {
+	testtier.System(t)
 	const text = `
 version: 1
 name: tcp-only

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"heartbeat/gossip/internal/clustertest/harness"
+	"heartbeat/simulator/testtier"
 )
 
 // inCutClusters runs a test in clusters where failure detection finds a cut link soon, and late.
@@ -61,6 +62,7 @@ func TestSessionsAreReplicatedAroundACutLink(t *testing.T) {
 
 // Some shards have both replicas behind cuts that failure detection has not found yet.
 func TestSessionsAreReplicatedAroundFreshCutLinks(t *testing.T) {
+	testtier.System(t)
 	harness.InCutCluster(t, 12, time.Minute, func(t *testing.T, c *harness.CutCluster) {
 		c.CutOwnerFrom(1, 2, 3)
 		c.Open()

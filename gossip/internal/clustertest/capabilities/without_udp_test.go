@@ -239,6 +239,7 @@ func TestChannelAddsNothingToAnIdleCluster(t *testing.T) {
 }
 
 func TestDeadVoterIsNotDialed(t *testing.T) {
+	testtier.System(t)
 	for name, stop := range map[string]func(*fabric.Endpoint){
 		"killed": (*fabric.Endpoint).Kill, "powered off": (*fabric.Endpoint).Crash,
 	} {

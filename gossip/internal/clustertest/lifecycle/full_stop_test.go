@@ -253,6 +253,7 @@ func TestLastHostRejoinsWithoutSeedsAfterAForceLeave(t *testing.T) {
 // Three servers and four ephemeral workers lose power. n3 owns the sessions and stays down. The other servers return
 // with two new workers, which count in place of the former ones.
 func TestServersThatReturnBesideNewWorkersReleaseSessions(t *testing.T) {
+	testtier.System(t)
 	const sessions = 30
 	files := t.TempDir()
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {

@@ -7,6 +7,7 @@ import (
 
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/simulator/engine/virtual/fabric"
+	"heartbeat/simulator/testtier"
 )
 
 // The silent members are not even suspect yet. A young cluster has no stable view to count among.
@@ -52,6 +53,7 @@ func TestLateAnswersConfirmTheView(t *testing.T) {
 
 // Any eight members would be enough of a sample if they were all on this node's side.
 func TestConfirmMajorityHearsFromAMajority(t *testing.T) {
+	testtier.System(t)
 	harness.InCutCluster(t, 24, time.Minute, func(t *testing.T, c *harness.CutCluster) {
 		n := c.All[23]
 		began := time.Now()

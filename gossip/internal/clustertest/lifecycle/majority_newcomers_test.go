@@ -8,9 +8,11 @@ import (
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 func TestMajorityIgnoresNewcomersThatCrashed(t *testing.T) {
+	testtier.System(t)
 	wantMajority := func(t *testing.T, n *gossip.Node, want bool) {
 		t.Helper()
 		if view := n.View(); view.Majority().MayAct() != want {

@@ -11,6 +11,7 @@ import (
 	"heartbeat/gossip/internal/clustertest/harness"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 func TestRestartedNodesKnowTheMajority(t *testing.T) {
@@ -177,6 +178,7 @@ func TestMembersThatStoppedFirstCountAfterARestart(t *testing.T) {
 }
 
 func TestChangeDuringAPartitionSpreadsInABusyCluster(t *testing.T) {
+	testtier.System(t)
 	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
 		f := harness.NewFleet(t, net, 5, nil)
 		post := func(node int, name string, port uint16) {
