@@ -48,7 +48,10 @@ var faults = map[string]func(*cluster){
 	"host dies": func(c *cluster) { c.powerOff(8); time.Sleep(delay + interval) },
 }
 
-func TestFaults(t *testing.T) { testFaults(t, 0, 30) }
+func TestFaults(t *testing.T) {
+	testtier.System(t)
+	testFaults(t, 0, 30)
+}
 
 func TestFaultsOverSeeds(t *testing.T) {
 	testtier.System(t)
@@ -167,6 +170,7 @@ func TestDecommissionWaitsForAllOwners(t *testing.T) {
 }
 
 func TestRequestsAvoidUnreachableNodes(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	runCluster(t, 1, 30, func(c *cluster) {
 		c.powerOff(5) // some blobs will have only one owner left

@@ -20,12 +20,14 @@ import (
 	"heartbeat/gossip/httpapi"
 	"heartbeat/membership"
 	"heartbeat/simulator/gossiptest"
+	"heartbeat/simulator/testtier"
 )
 
 // TestFaultsAreTold runs nodes in virtual time, and compares `status`, `why` and the log during each fault and after
 // its repair with testdata/faults. Those files are meant to be read. They omit what depends on the timing of probes:
 // times, accusers, witnesses, the order of log lines, and the lines that only some runs have.
 func TestFaultsAreTold(t *testing.T) {
+	testtier.System(t)
 	for name, fault := range map[string]struct {
 		nodes int
 		run   func(c *toldCluster)

@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 //	show FILE COMMAND...           keep stdout and stderr, without what varies
 func TestScripts(t *testing.T) { runScripts(t, "script") }
 
-// TestLongScripts runs many simulations through the command line. Package simulator tests their results.
+// TestLongScripts has the scripts that run many simulations or commands, or wait for long timers.
 func TestLongScripts(t *testing.T) {
 	testtier.System(t)
 	runScripts(t, "script-long")

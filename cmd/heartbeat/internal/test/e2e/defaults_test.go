@@ -63,6 +63,7 @@ func TestFirstUseNeedsNoKey(t *testing.T) {
 }
 
 func TestRotationLeavesTheUsersOtherClustersAlone(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	agents := startCluster(t, 2, "DATA_DIR=", "ENCRYPTION_KEYRING=")
 	trial := newNeighbor(t, "trial", "DATA_DIR=")
@@ -105,6 +106,7 @@ func TestStrangerIsKeptOut(t *testing.T) {
 }
 
 func TestMemberOfAClusterNeedsItsKey(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	former := startCluster(t, 2, "ENCRYPTION_KEYRING=none")[0]
 	if err := former.stop(); err != nil {

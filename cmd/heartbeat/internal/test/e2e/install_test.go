@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"heartbeat/cmd/heartbeat/internal/cli"
+	"heartbeat/simulator/testtier"
 )
 
 // installer runs what `make install` and `make uninstall` run.
@@ -176,6 +177,7 @@ func TestInstallRefuses(t *testing.T) {
 
 // macOS has neither `install -D` nor long options.
 func TestInstallWithBSDTools(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	home, tools := t.TempDir(), t.TempDir()
 	for _, name := range []string{"install", "rmdir"} {

@@ -150,6 +150,7 @@ func TestAnyMemberInvitesAHost(t *testing.T) {
 }
 
 func TestNewcomerWaitsForItsSeed(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	n1, n2 := newHost(t, "n1"), newHost(t, "n2")
 	seed := n1.start().Advertise
@@ -167,6 +168,7 @@ func TestNewcomerWaitsForItsSeed(t *testing.T) {
 
 // The newcomer has got the grant, and has not saved it.
 func TestInterruptedNewcomerKeepsItsUse(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	n1, n2 := newHost(t, "n1", "CLUSTER_NAME=shop"), newHost(t, "n2")
 	n1.start()
@@ -280,6 +282,7 @@ func TestInvitationTakesNoMemberFromItsCluster(t *testing.T) {
 }
 
 func TestNodeThatHasLeftInvitesWithANewKey(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	n1, n2, n3 := newHost(t, "n1"), newHost(t, "n2"), newHost(t, "n3")
 	n1.start()
@@ -301,6 +304,7 @@ func TestNodeThatHasLeftInvitesWithANewKey(t *testing.T) {
 }
 
 func TestNodeThatIsTakenBackInvitesOnlyAfterAJoin(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	n1, n2, n3 := newHost(t, "n1"), newHost(t, "n2"), newHost(t, "n3")
 	n1.start()

@@ -1,11 +1,16 @@
+//go:build system
+
 package e2e
 
 import (
 	"strings"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 func TestMembersExplainsWhyANodeThatIsItsOwnSeedIsAlone(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	const explanation = "resolved to n1 itself, so it started a new cluster"
 	silent := func(a *agent) {

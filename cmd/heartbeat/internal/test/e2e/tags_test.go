@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && system
 
 package e2e
 
@@ -6,9 +6,12 @@ import (
 	"maps"
 	"syscall"
 	"testing"
+
+	"heartbeat/simulator/testtier"
 )
 
 func TestTagsEndAtARestartUnlessSaved(t *testing.T) {
+	testtier.System(t)
 	t.Parallel()
 	a := newAgent(t, "n1", "NODE_TAGS=role=standby")
 	a.start()
