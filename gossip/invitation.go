@@ -37,10 +37,11 @@ func ParseInvitationCode(text string) (InvitationCode, error) { return invitatio
 // Invite lets that many hosts fetch this node's keys and cluster name over its gossip port, for that long or until the
 // node is closed. It fails with ErrNoKeyring if the node has no key.
 func (n *Node) Invite(uses int, life time.Duration) (Invitation, error) {
+	_, servesTLS := n.cfg.Transport.(tlsServer)
 	switch {
 	case n.cfg.Keyring == nil:
 		return Invitation{}, ErrNoKeyring
-	case n.invitations == nil:
+	case !servesTLS:
 		return Invitation{}, errors.New("a node cannot invite if its custom transport has no method SetTLS")
 	}
 	return n.invitations.Issue(uses, life)
@@ -65,14 +66,17 @@ type tlsServer interface {
 	SetTLS(choose func(from netip.Addr) func(net.Conn) error)
 }
 
+func (n *Node) newIssuer() *invitation.Issuer {
+	return invitation.NewIssuer(func() invitation.Grant {
+		return invitation.Grant{Keys: n.cfg.Keyring.ring.Texts(), Cluster: n.cfg.Cluster}
+	}, n.cfg.Logger.With().Str("part", "audit").Logger())
+}
+
 func (n *Node) serveInvitations() {
 	server, ok := n.cfg.Transport.(tlsServer)
 	if !ok || n.cfg.Keyring == nil {
 		return
 	}
-	n.invitations = invitation.NewIssuer(func() invitation.Grant {
-		return invitation.Grant{Keys: n.cfg.Keyring.ring.Texts(), Cluster: n.cfg.Cluster}
-	}, n.cfg.Logger.With().Str("part", "audit").Logger())
 	server.SetTLS(func(from netip.Addr) func(net.Conn) error {
 		if !n.invitations.Open() || !n.detector.Allowed(from) {
 			return nil

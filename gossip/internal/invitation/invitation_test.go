@@ -245,11 +245,11 @@ func TestInvitationExpires(t *testing.T) {
 		i := newTestIssuer()
 		o := i.offers[issue(t, i, 2).ID()]
 		time.Sleep(time.Hour - time.Second)
-		if _, _, ok := i.spend(o, [32]byte{1}); !ok {
+		if _, _, ok := i.spend(o, [32]byte{1}, "n2"); !ok {
 			t.Error("it has ended early")
 		}
 		time.Sleep(time.Second)
-		if _, _, ok := i.spend(o, [32]byte{1}); ok || i.Open() {
+		if _, _, ok := i.spend(o, [32]byte{1}, "n2"); ok || i.Open() {
 			t.Error("it outlasts its time")
 		}
 	})

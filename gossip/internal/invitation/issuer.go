@@ -24,6 +24,8 @@ const (
 	// maxExchanges bounds memory and CPU time. A new exchange displaces the oldest, so that stalled connections cannot
 	// keep a newcomer out. A displaced newcomer tries again.
 	maxExchanges = 32
+	// arrivalTime is how long a newcomer that has the keys is expected. After `heartbeat init`, a person starts its agent.
+	arrivalTime = 5 * time.Minute
 )
 
 // ErrTooMany means that the issuer has its maximum of open invitations.
@@ -54,13 +56,14 @@ type Issuer struct {
 	audit zerolog.Logger
 
 	mu        sync.Mutex
-	offers    map[string]*offer // by ID
-	exchanges []net.Conn        // the oldest first
+	offers    map[string]*offer    // by ID
+	exchanges []net.Conn           // the oldest first
+	expected  map[string]time.Time // when each newcomer got the keys, until it has joined
 }
 
 // NewIssuer calls grant at each use, so that a newcomer gets the keys of that moment.
 func NewIssuer(grant func() Grant, audit zerolog.Logger) *Issuer {
-	return &Issuer{grant: grant, audit: audit, offers: map[string]*offer{}}
+	return &Issuer{grant: grant, audit: audit, offers: map[string]*offer{}, expected: map[string]time.Time{}}
 }
 
 // Check reports why Issue would refuse these values.
@@ -93,6 +96,22 @@ func (i *Issuer) Issue(uses int, life time.Duration) (Invitation, error) {
 func (i *Issuer) forgetEnded() {
 	now := time.Now()
 	maps.DeleteFunc(i.offers, func(_ string, o *offer) bool { return o.ended(now) })
+	maps.DeleteFunc(i.expected, func(_ string, since time.Time) bool { return now.Sub(since) > arrivalTime })
+}
+
+// Expected returns the newcomers that have just got the keys, and have not joined. A key rotation would cut them off.
+func (i *Issuer) Expected() []string {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.forgetEnded()
+	return slices.Sorted(maps.Keys(i.expected))
+}
+
+// Arrived takes the name of a member.
+func (i *Issuer) Arrived(name string) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	delete(i.expected, name)
 }
 
 // Open reports whether any invitation can still be redeemed.
@@ -127,12 +146,12 @@ func (i *Issuer) Serve(conn net.Conn) error {
 	if err := requests.Decode(&claim); err != nil {
 		return err
 	}
-	ticket := sha256.Sum256([]byte(claim.Ticket))
-	left, repeated, ok := i.spend(o, ticket)
+	ticket, name := sha256.Sum256([]byte(claim.Ticket)), fmt.Sprintf("%.128s", claim.Node)
+	left, repeated, ok := i.spend(o, ticket, name)
 	if !ok {
 		return errors.Join(errUnknown, json.NewEncoder(secure).Encode(Grant{}))
 	}
-	i.audit.Info().Str("invitation", o.Code.ID()).Str("newcomer", fmt.Sprintf("%.128s", claim.Node)).
+	i.audit.Info().Str("invitation", o.Code.ID()).Str("newcomer", name).
 		Stringer("from", conn.RemoteAddr()).Int("uses_left", left).Bool("repeated", repeated).Msg("an invitation was used")
 	if err := json.NewEncoder(secure).Encode(i.grant()); err != nil {
 		return err
@@ -149,7 +168,7 @@ func (i *Issuer) Serve(conn net.Conn) error {
 // confirmation says that the newcomer has saved the Grant.
 type confirmation struct{}
 
-func (i *Issuer) spend(o *offer, ticket [sha256.Size]byte) (left int, repeated, ok bool) {
+func (i *Issuer) spend(o *offer, ticket [sha256.Size]byte, name string) (left int, repeated, ok bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	repeated = o.unconfirmed[ticket]
@@ -159,6 +178,7 @@ func (i *Issuer) spend(o *offer, ticket [sha256.Size]byte) (left int, repeated, 
 	if !repeated {
 		o.Uses--
 		o.unconfirmed[ticket] = true
+		i.expected[name] = time.Now()
 	}
 	return o.Uses, repeated, true
 }

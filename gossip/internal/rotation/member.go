@@ -48,6 +48,8 @@ type Config struct {
 	ProbeInterval time.Duration
 	// Missing lists the members of the node's last run that it has not seen since.
 	Missing func() []string
+	// Invited lists the hosts that have got the keys from this node, and have not joined yet.
+	Invited func() []string
 	// SilentSeeds reports whether the node is too new to remember its cluster, and then lists its seeds that have not
 	// answered and lead to no known member.
 	SilentSeeds func() (seeds []string, isNew bool)
@@ -154,7 +156,7 @@ func (m *Manager) handle(from string, request message) message {
 		}
 	}
 	reply.Ring = m.ids()
-	missing := m.cfg.Missing() // before the view, which gains them when the wait ends
+	missing := append(m.cfg.Missing(), m.cfg.Invited()...) // before the view, which gains them when the wait ends
 	view := m.host.View()
 	for _, name := range missing {
 		if _, listed := view.Member(name); !listed {

@@ -73,7 +73,12 @@ func remedies() []remedy {
 		when(`remove this host from the seeds of its members`, (*operator).removeFromSeeds),
 		when(`its own node\.name|give this node \S+ another name`, (*operator).renameRival),
 		when(`create them again if needed, then remove (\S+)`, func(o *operator, a advice, match []string) {
-			o.runner(a).repeatChanges()
+			hasFile := func(h *host) bool { return strings.HasPrefix(match[1], h.root()+"/") } // a name may have two hosts
+			h := o.hosts[slices.IndexFunc(o.hosts, hasFile)]
+			if h.running() == nil {
+				return
+			}
+			h.repeatChanges()
 			for _, path := range must(filepath.Glob(match[1])) {
 				must(0, os.Remove(path))
 			}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -333,6 +334,35 @@ func TestNodeThatIsTakenBackInvitesOnlyAfterAJoin(t *testing.T) {
 	}
 	n3.run(n1.invite()...)
 	eventually(t, n3.sees(3, 0, 0))
+}
+
+func TestRotationWaitsForAnInvitedHost(t *testing.T) {
+	t.Parallel()
+	n1, n2 := newHost(t, "n1"), newHost(t, "n2")
+	n1.start()
+	code, err := gossip.ParseInvitationCode(n1.invite()[3])
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "keyring.json")
+	save := func(g gossip.InvitationGrant) error {
+		_, err := gossip.CreateKeyring(path, g.Keys[0])
+		return err
+	}
+	issuer, claim := []netip.AddrPort{n1.gossipAddress()}, gossip.InvitationClaim{Node: "n2", Ticket: "a ticket"}
+	if err := gossip.RedeemInvitation(t.Context(), new(net.Dialer).DialContext, issuer, code, claim, save); err != nil {
+		t.Fatal(err)
+	}
+	out, status := n1.command("keys", "rotate")
+	if wantIn(t, strings.Join(strings.Fields(out), " "), "n2: has used an invitation"); status != 1 {
+		t.Fatalf("the rotation exits with %d", status)
+	}
+	n2.run("--join", issuer[0].String(), "--keyring", path)
+	eventually(t, n1.sees(2, 0, 0))
+	n2.awaitReady()
+	if out, status := n1.command("keys", "rotate"); status != 0 || n2.keyID() != n1.keyID() {
+		t.Errorf("the resumed rotation exits with %d: %s", status, out)
+	}
 }
 
 func TestJoinRefusesToMoveAVoter(t *testing.T) {
