@@ -38,8 +38,8 @@ type meeting struct {
 }
 
 // Met takes the other live members of a peer, before a state exchange with it is merged. byOperator marks an exchange
-// that a member of a cluster was told to make.
-func (w *Watcher) Met(theirs []string, byOperator bool) {
+// that a member of a cluster was told to make. hasFormer reports whether a group has a member of this node's last run.
+func (w *Watcher) Met(theirs []string, byOperator bool, hasFormer func(names []string) bool) {
 	view := w.host.View()
 	known := func(name string) bool { _, ok := view.Member(name); return ok }
 	if len(theirs) < 2 || slices.ContainsFunc(theirs, known) {
@@ -59,6 +59,10 @@ func (w *Watcher) Met(theirs []string, byOperator bool) {
 	}
 	w.mu.Unlock()
 	if ours == nil || slices.ContainsFunc(theirs, func(name string) bool { return slices.Contains(ours, name) }) {
+		return
+	}
+	// After a restart of all agents on busy hosts, groups of the former members take long to find each other.
+	if hasFormer(ours) && hasFormer(theirs) {
 		return
 	}
 	self, size := w.host.Name(), uint32(len(theirs))

@@ -14,7 +14,8 @@ import (
 // An exchange with a saved member costs both ends three member lists, and adds nothing once that member is listed. When
 // all agents restart on busy hosts, answers are slow, and each node would begin dozens of exchanges that slow them
 // further. So the saved members of a large cluster take turns. A host that is silent costs little, and passes its turn
-// on quickly. One that has accepted the connection keeps it.
+// on quickly. One that has accepted the connection keeps it. But so does the host of a paused agent, and several of those
+// would keep the node from a running member. So the members that answer a ping while they wait take turns of their own.
 
 const (
 	// fewTargets are all tried at once.
@@ -27,7 +28,13 @@ const (
 
 var errListed = errors.New("another exchange has brought this member")
 
-// turns is shared by the exchanges of one attempt to join.
+// savedAttempt is shared by the exchanges of one attempt to join.
+type savedAttempt struct {
+	untested, responsive *turns
+	joined               atomic.Bool // an exchange has succeeded
+}
+
+// turns lets exchanges begin one after the other.
 type turns struct {
 	queue   chan struct{} // full while an exchange waits for the holders
 	holders atomic.Int32
@@ -59,9 +66,23 @@ func (t *turns) take(ctx context.Context, limit time.Duration) (release func()) 
 	return t.hold(limit)
 }
 
-// joinInTurn is joinSaved for one of many saved members. joined says that another exchange has succeeded.
-func (j *Joiner) joinInTurn(ctx context.Context, t *turns, addr netip.AddrPort, s search, joined *atomic.Bool) error {
-	endDial := t.take(ctx, j.cfg.ProbeTimeout/dialsPerTimeout)
+// awaitTurn is take, and also returns the turns that the member has taken part in.
+func (j *Joiner) awaitTurn(ctx context.Context, a *savedAttempt, addr netip.AddrPort) (_ *turns, release func()) {
+	t, limit := a.untested, j.cfg.ProbeTimeout/dialsPerTimeout
+	briefly, cancel := context.WithTimeout(ctx, j.cfg.ProbeTimeout)
+	defer cancel()
+	if release = t.take(briefly, limit); release != nil || ctx.Err() != nil {
+		return t, release
+	}
+	if !a.joined.Load() && len(j.detector.AgentsAt(ctx, []netip.AddrPort{addr})) > 0 {
+		t = a.responsive
+	}
+	return t, t.take(ctx, limit)
+}
+
+// joinInTurn is joinSaved for one of many saved members.
+func (j *Joiner) joinInTurn(ctx context.Context, a *savedAttempt, addr netip.AddrPort, s search) error {
+	t, endDial := j.awaitTurn(ctx, a, addr)
 	if endDial == nil {
 		return errListed
 	}
@@ -71,10 +92,10 @@ func (j *Joiner) joinInTurn(ctx context.Context, t *turns, addr netip.AddrPort, 
 		endExchange()
 	}()
 	j.detector.Drain() // for the members that the previous exchange has brought
-	if joined.Load() && len(j.membersAt([]string{addr.String()})) > 0 {
+	if a.joined.Load() && len(j.membersAt([]string{addr.String()})) > 0 {
 		return errListed
 	}
 	err := j.joinSaved(ctx, addr, s, func() { endExchange = t.hold(turnProbes * j.cfg.ProbeInterval) })
-	joined.CompareAndSwap(false, err == nil)
+	a.joined.CompareAndSwap(false, err == nil)
 	return err
 }

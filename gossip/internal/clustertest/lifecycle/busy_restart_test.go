@@ -119,3 +119,53 @@ func TestFormerMembersThatMeetLateReportNoMerge(t *testing.T) {
 		}
 	})
 }
+
+// Each host of a paused agent accepts the connection, and so gets a turn.
+func TestRestartFindsOneRunningMemberAmongPausedOnes(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		f := harness.NewFleet(t, net, 1, nil)
+		var saved []membership.Member
+		for i := 2; i < 12; i++ {
+			paused := f.Start(fmt.Sprint("n", i+1), harness.HostAddr(i), false)
+			defer paused.Close()
+			saved = append(saved, paused.Self())
+			net.Host(harness.HostAddr(i)).Pause()
+			defer net.Host(harness.HostAddr(i)).Resume()
+		}
+		saved = slices.Insert(saved, len(saved)/2, f.Nodes[0].Self())
+		n := f.Start("n2", harness.HostAddr(1), false)
+		defer n.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		if result, err := n.Rejoin(ctx, nil, saved, nil); err != nil || len(result.Joined) != 1 {
+			t.Errorf("the node has joined through %v: %v", result.Joined, err)
+		}
+	})
+}
+
+func TestRestartWithASeedOfAnotherClusterReportsTheMerge(t *testing.T) {
+	gossiptest.Run(t, 1, func(t *testing.T, net *gossiptest.Network) {
+		r := harness.NewRestarts(t, net, 3, harness.Settled)
+		for i := 3; i < 5; i++ {
+			other := r.Start(fmt.Sprint("other", i), harness.HostAddr(i), false)
+			defer other.Close()
+			if _, err := other.Join(t.Context(), []string{harness.HostAddr(3)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(harness.Settled)
+		r.Crash(0)
+		r.Seeds = []string{harness.HostAddr(3)}
+		r.Run(0)
+		time.Sleep(20 * time.Second)
+		if got := r.All[1].View().Count(membership.Alive); got != 5 {
+			t.Fatalf("n2 lists %d members, want those of both clusters", got)
+		}
+		for _, p := range r.All[1].Problems() {
+			if p.Code == "clusters_merged" {
+				return
+			}
+		}
+		t.Error("n2 reports no merge")
+	})
+}
