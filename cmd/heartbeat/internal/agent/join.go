@@ -63,9 +63,7 @@ func (a *agent) joinUntil(ctx context.Context, seeds []string, known []membershi
 		a.log.Error().Str("error", oneLine(err)).Msg("gave up joining")
 		return
 	}
-	if len(seeds) > 0 {
-		a.noteJoined(result)
-	}
+	a.noteRejoined(ctx, seeds, result)
 	a.node.EndSeedWait()
 	a.savers.identity.Schedule() // see identity.Unconfirmed
 	a.node.SetSeeds(seeds)       // not the members of the last run: who fails is tried again anyway

@@ -1,7 +1,9 @@
 package agent
 
 import (
+	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -23,6 +25,24 @@ func noteLeftKey(s *config.Settings, ring *gossip.Keyring) error {
 	record := readInvited(s.DataDir)
 	record.LeftKey = ring.List()[0].ID
 	return record.save(s.DataDir)
+}
+
+// noteRejoined follows a join through the seeds and the saved members. Only a seed shows what the operator wants: a
+// founder that is its own seed reaches the members that have taken it back through its saved list.
+func (a *agent) noteRejoined(ctx context.Context, seeds []string, result gossip.JoinResult) {
+	s := a.opts.Settings
+	if len(seeds) == 0 || readInvited(s.DataDir).LeftKey == "" {
+		return
+	}
+	seedAddrs, _ := SeedAddrs(ctx, seeds, s.Gossip.Port) // after a failed lookup, `heartbeat join` remains
+	isSeed := func(joined string) bool {
+		addr, _ := netip.ParseAddrPort(joined)
+		isSaved := slices.ContainsFunc(a.known, func(m membership.Member) bool { return m.Addr == addr })
+		return !isSaved || slices.Contains(seedAddrs, addr)
+	}
+	if slices.ContainsFunc(result.Joined, isSeed) {
+		a.noteJoined(result)
+	}
 }
 
 // noteJoined follows a join through addresses that the operator has given.

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -362,6 +363,43 @@ func TestRotationWaitsForAnInvitedHost(t *testing.T) {
 	n2.awaitReady()
 	if out, status := n1.command("keys", "rotate"); status != 0 || n2.keyID() != n1.keyID() {
 		t.Errorf("the resumed rotation exits with %d: %s", status, out)
+	}
+}
+
+func TestSavedMembersDoNotCountAsSeedsOfANodeThatIsTakenBack(t *testing.T) {
+	t.Parallel()
+	n1, n2 := newHost(t, "n1"), newHost(t, "n2")
+	n1.start()
+	own, invited := n1.gossipAddress().String(), n1.invite()
+	n2.run(invited...)
+	eventually(t, n1.sees(2, 0, 0))
+	if out, status := n1.command("leave"); status != 0 {
+		t.Fatal(out)
+	}
+	awaitExit(t, n1.name, n1.done)
+	n2.halt()
+	n1.start()
+	n2.run(invited...) // n1 is its seed
+	eventually(t, n1.sees(2, 0, 0))
+	inviteWithSeed := func(seed string) (status int) {
+		n1.halt()
+		joins := strings.Count(n1.output(), "joined the cluster")
+		n1.run("--join", seed)
+		eventually(t, func() error {
+			if strings.Count(n1.output(), "joined the cluster") == joins {
+				return errors.New("n1 has not joined")
+			}
+			return nil
+		})
+		n1.awaitReady()
+		_, status = n1.command("invite")
+		return status
+	}
+	if status := inviteWithSeed(own); status != 1 {
+		t.Errorf("invite exits with %d on a node that is its own seed", status)
+	}
+	if status := inviteWithSeed(n2.gossipAddress().String()); status != 0 {
+		t.Errorf("invite exits with %d on a node whose seed is a member", status)
 	}
 }
 
