@@ -36,15 +36,15 @@ func (r *report) linef(t *testing.T, format string, args ...any) {
 
 // TestEngineAgainstTheory is bar 1 of the simulator: where theory or
 // measurements of the real thing say what must come out, it does. It is no
-// test for every day: make simulate-validate.
+// test for every day; docs/dev/testing.md has its command.
 func TestEngineAgainstTheory(t *testing.T) {
 	if !*validate {
-		t.Skip("only with -validate: make simulate-validate")
+		t.Skip("only with -validate")
 	}
 	t.Setenv("SIMULATOR_CHILD", "1")
 	began := time.Now()
 	var r report
-	r.linef(t, "The simulator's virtual engine against theory. Written by: make simulate-validate")
+	r.linef(t, "The simulator's virtual engine against theory. Written by TestEngineAgainstTheory.")
 	r.linef(t, "%s, %s/%s", runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	parts := []struct {
 		name string

@@ -14,7 +14,7 @@ import (
 	"heartbeat/simulator/testtier"
 )
 
-var worldHours = flag.Int("world-hours", 0, "so many hours among faults instead of a few: make lead-world")
+var worldHours = flag.Int("world-hours", 0, "so many hours among faults instead of a few")
 
 // TestNeverTwoHolders runs voters and holders among faults. With -world-hours it also holds a lead's availability against what is promised.
 func TestNeverTwoHolders(t *testing.T) {
