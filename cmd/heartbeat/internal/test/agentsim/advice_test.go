@@ -223,7 +223,7 @@ func (o *operator) startStopped(h *host) {
 
 func (o *operator) joinMoved(a advice, _ []string) {
 	for _, h := range o.onceCalled(a, a.subjects()...) {
-		if h.running() == nil || h.moves == 0 {
+		if h.running() == nil || (h.moves == 0 && slices.Contains(a.subjects(), h.name)) {
 			continue
 		}
 		if _, err := o.runner(a).command("join", h.addr(gossipPort).String()); err != nil {
@@ -259,8 +259,10 @@ func (o *operator) checkNetwork(a advice, _ []string) {
 // forceLeave takes the flag and the names of the command, and leaves out the hosts that are not gone for good.
 func (o *operator) forceLeave(a advice, match []string) {
 	gone := slices.DeleteFunc(strings.Fields(match[2]), func(name string) bool {
-		// A host that runs under a new name beyond a partition is not gone either.
-		mayReturn := func(h *host) bool { return h.name == name || h.running() == nil || !h.linked(o.runner(a)) }
+		mayReturn := func(h *host) bool { // a former name is gone once the cluster lists the new one
+			runner := o.runner(a).running()
+			return h.name == name || h.running() == nil || runner == nil || !runner.lists(h)
+		}
 		return slices.ContainsFunc(o.onceCalled(a, name), mayReturn)
 	})
 	if len(gone) > 0 {
