@@ -22,8 +22,9 @@ const (
 	maxLateRounds = 12
 )
 
-// awaitLatecomers returns once the absent members of the last run seem to be down, and reports whether ctx lasts.
-func (j *Joiner) awaitLatecomers(ctx context.Context, last *lastRun) bool {
+// awaitLatecomers returns once the absent members of the last run seem to be down, or ctx has ended. It reports whether
+// it has restored the records of some meanwhile.
+func (j *Joiner) awaitLatecomers(ctx context.Context, last *lastRun) (restored bool) {
 	fewest := len(last.members)
 	for rounds := 0; rounds < maxLateRounds && !j.newcomerNeedsRecords(last); rounds++ {
 		var failed, settled []membership.Record
@@ -45,14 +46,14 @@ func (j *Joiner) awaitLatecomers(ctx context.Context, last *lastRun) bool {
 		if len(down) == len(tried) {
 			break
 		}
-		j.Restore(slices.Concat(settled, down))
+		restored = j.Restore(slices.Concat(settled, down)) || restored
 		j.inherit(last)
 		j.await(last, j.Absent())
 		if !wait.For(ctx, latecomerProbes*j.cfg.ProbeInterval) {
 			break
 		}
 	}
-	return ctx.Err() == nil
+	return restored
 }
 
 // newcomerNeedsRecords reports whether a member relies on the records being restored in time: see MayLackMembers.

@@ -16,22 +16,31 @@ import (
 // another cluster. Both look the same, so it keeps its key, and members that have it as a seed take it back. But it
 // gives that key to no other host until the operator has had it join: that could merge two clusters.
 
-// noteLeftKey runs at the start.
-func noteLeftKey(s *config.Settings, ring *gossip.Keyring) error {
+// noteLeftKey runs at the start. The rule holds for this run even if the record cannot be saved.
+func (a *agent) noteLeftKey(ring *gossip.Keyring) error {
+	s := a.settings
+	record := readInvited(s.DataDir)
+	a.leftKey = record.LeftKey
 	// An invited or cloned host has the key before it has met a member.
 	if !readSavedMembers(s.DataDir).leftForGood() || s.Leave.Rejoin == config.RejoinAlways {
 		return nil
 	}
-	record := readInvited(s.DataDir)
-	record.LeftKey = ring.List()[0].ID
+	a.leftKey = ring.List()[0].ID
+	record.LeftKey = a.leftKey
 	return record.save(s.DataDir)
+}
+
+func (a *agent) hasLeftKey() bool {
+	a.keying.Lock()
+	defer a.keying.Unlock()
+	return a.leftKey != ""
 }
 
 // noteRejoined follows a join through the seeds and the saved members. Only a seed shows what the operator wants: a
 // founder that is its own seed reaches the members that have taken it back through its saved list.
 func (a *agent) noteRejoined(ctx context.Context, seeds []string, result gossip.JoinResult) {
 	s := a.opts.Settings
-	if len(seeds) == 0 || readInvited(s.DataDir).LeftKey == "" {
+	if len(seeds) == 0 || !a.hasLeftKey() {
 		return
 	}
 	seedAddrs, _ := SeedAddrs(ctx, seeds, s.Gossip.Port) // after a failed lookup, `heartbeat join` remains
@@ -47,7 +56,7 @@ func (a *agent) noteRejoined(ctx context.Context, seeds []string, result gossip.
 
 // noteJoined follows a join through addresses that the operator has given.
 func (a *agent) noteJoined(result gossip.JoinResult) {
-	if !a.opts.Settings.OwnKeyring || len(result.Joined) == 0 {
+	if len(result.Joined) == 0 {
 		return
 	}
 	a.keying.Lock()
@@ -58,20 +67,22 @@ func (a *agent) noteJoined(result gossip.JoinResult) {
 }
 
 func (a *agent) forgetLeftKey() error {
-	record := readInvited(a.opts.Settings.DataDir)
-	if record.LeftKey == "" {
+	if a.leftKey == "" {
 		return nil
 	}
+	record := readInvited(a.opts.Settings.DataDir)
 	record.LeftKey = ""
-	return record.save(a.opts.Settings.DataDir)
+	if err := record.save(a.opts.Settings.DataDir); err != nil {
+		return err
+	}
+	a.leftKey = ""
+	return nil
 }
 
 // invite implements httpapi.ServerConfig.Invite.
 func (a *agent) invite(uses int, life time.Duration) (gossip.Invitation, error) {
-	if a.opts.Settings.OwnKeyring {
-		if err := a.withholdLeftKey(); err != nil {
-			return gossip.Invitation{}, err
-		}
+	if err := a.withholdLeftKey(); err != nil {
+		return gossip.Invitation{}, err
 	}
 	return a.node.Invite(uses, life)
 }
@@ -81,16 +92,15 @@ func (a *agent) withholdLeftKey() error {
 	a.keying.Lock()
 	defer a.keying.Unlock()
 	dataDir, ring := a.opts.Settings.DataDir, a.node.Keyring()
-	left := readInvited(dataDir).LeftKey
-	if left == "" {
+	if a.leftKey == "" {
 		return nil
 	}
 	if a.expectsMember() {
-		return fmt.Errorf("this node ran `heartbeat leave`, and its former cluster has taken it back; to invite hosts "+
-			"to that cluster, first run `heartbeat join ADDRESS` here with a member; to found another, run `heartbeat "+
-			"leave`, empty %s and start the agent", dataDir)
+		return fmt.Errorf("this node ran `heartbeat leave`, and its former cluster has taken it back. To found another, run "+
+			"`heartbeat leave`, empty %s and start the agent. To add hosts to the former one, first run `heartbeat join "+
+			"ADDRESS` here with a member, or else", dataDir) // the API adds that another member can invite
 	}
-	if left == ring.List()[0].ID {
+	if a.leftKey == ring.List()[0].ID {
 		key, _ := gossip.GenerateKey(256) // the size is valid
 		next, err := gossip.NewKeyring(key)
 		if err == nil {
