@@ -248,6 +248,11 @@ func (o *operator) checkNetwork(a advice, _ []string) {
 	if strings.Contains(a.text, "no firewall drops") { // which may be at either end
 		named = append(named, a.on.name)
 	}
+	if strings.Contains(a.text, "between all members") {
+		for _, h := range o.members(a.on.cluster) {
+			named = append(named, h.name)
+		}
+	}
 	for _, h := range o.onceCalled(a, slices.Concat(named, a.subjects(), []string{a.RunOn})...) {
 		if h.firewall != nil && !o.repaired[h] {
 			o.repaired[h] = true
@@ -307,13 +312,26 @@ func (o *operator) shareKey(a advice, _ []string) {
 	}
 }
 
+// invitationLike asks the holder, and then the other members with its key, as a refusal says.
+func (o *operator) invitationLike(holder *host) (args commandLine, ok bool) {
+	if args, ok = holder.invitation(1); ok || holder.running() == nil {
+		return args, ok
+	}
+	for _, h := range o.serving(holder.cluster) {
+		if !ok && h != holder && h.agent.key() == holder.agent.key() {
+			args, ok = h.invitation(1)
+		}
+	}
+	return args, ok
+}
+
 // inviteAgain is `heartbeat join --invite`.
 func (o *operator) inviteAgain(h *host) {
 	holder := o.keyHolder(h.cluster)
 	if h.running() == nil || holder == h {
 		return
 	}
-	if args, ok := holder.invitation(1); ok {
+	if args, ok := o.invitationLike(holder); ok {
 		if _, err := h.command("join", args.join, "--invite", args.invite); err != nil {
 			if o.repaired == nil { // mending an excused fault can precede the first round of advice
 				o.repaired = map[*host]bool{}
@@ -341,7 +359,7 @@ func (o *operator) startInvited(h *host) {
 	if holder == nil || holder == h {
 		return
 	}
-	if args, ok := holder.invitation(1); ok {
+	if args, ok := o.invitationLike(holder); ok {
 		h.stop()
 		h.args.join, h.args.invite = args.join, args.invite
 		h.start()
@@ -450,7 +468,7 @@ func (o *operator) renameRival(a advice, _ []string) {
 // endDrains is the runbook's remedy for a service whose instances are all drained.
 func (o *operator) endDrains(a advice, _ []string) {
 	takesTraffic := func(h *host) bool { return !h.drained }
-	if a.Code == "service_down" && !slices.ContainsFunc(o.members(a.on.cluster), takesTraffic) {
+	if a.Code == "service_down" && !slices.ContainsFunc(o.serving(a.on.cluster), takesTraffic) {
 		a.on.setDrain(false)
 	}
 	for _, h := range o.serving(a.on.cluster) {
