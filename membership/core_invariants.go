@@ -9,11 +9,17 @@ import (
 // checksEveryStep is false in every program that is not a test.
 var checksEveryStep bool
 
-// CheckEveryStep makes each Step of every Core panic if it breaks an invariant. It is for simulations in tests, whose
-// cores are inside whole nodes, and may change in any release. Call it before the first core exists.
+// CheckEveryStep makes each Step of every small Core panic if it breaks an invariant. It is for simulations in tests,
+// whose cores are inside whole nodes, and may change in any release. Call it before the first core exists.
 func CheckEveryStep() { checksEveryStep = true }
 
+// maxCheckedRows exempts large tables, for which a check at each step would make a join take quadratic time.
+const maxCheckedRows = 128
+
 func (c *Core) mustKeepInvariants(in Input) {
+	if len(c.table.rows) > maxCheckedRows {
+		return
+	}
 	if err := c.checkInvariants(); err != nil {
 		panic(fmt.Sprintf("membership: %T broke an invariant at %v:\n%v", in, c.now, err))
 	}
