@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -22,12 +23,22 @@ func (a *agent) noteLeftKey(ring *gossip.Keyring) error {
 	record := readInvited(s.DataDir)
 	a.leftKey = record.LeftKey
 	// An invited or cloned host has the key before it has met a member.
-	if !readSavedMembers(s.DataDir).leftForGood() || s.Leave.Rejoin == config.RejoinAlways {
+	left := readSavedMembers(s.DataDir).leftForGood() || leftWithKey(a.formerDir, ring)
+	if !left || s.Leave.Rejoin == config.RejoinAlways {
 		return nil
 	}
 	a.leftKey = ring.List()[0].ID
 	record.LeftKey = a.leftKey
 	return record.save(s.DataDir)
+}
+
+// leftWithKey reports whether the host has left the cluster of that key under another name.
+func leftWithKey(formerDir string, ring *gossip.Keyring) bool {
+	if !readSavedMembers(formerDir).leftForGood() {
+		return false
+	}
+	former, err := gossip.LoadKeyring(filepath.Join(formerDir, config.OwnKeyringName))
+	return err == nil && former.List()[0].ID == ring.List()[0].ID
 }
 
 func (a *agent) hasLeftKey() bool {

@@ -61,6 +61,7 @@ func (a *agent) succeedPredecessor(ctx context.Context) error {
 	former, here := predecessor(s)
 	firstRun := isMissing(a.dir.file(identityKind))
 	if here {
+		a.formerDir = former
 		a.log.Warn().Str("former_data_dir", former).Str("former_name", SavedName(former)).
 			Msg("another node has run here; if this is that node under a new name, set data_dir to its directory to keep its state")
 		if err := a.copyChanges(former, firstRun); err != nil {

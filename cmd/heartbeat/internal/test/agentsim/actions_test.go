@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -102,6 +103,8 @@ func (o *operator) install(h *host, cluster int, args commandLine) {
 		discard(h.root())
 		*h.installation = installation{hostname: fmt.Sprint("n", h.index), user: "alice"}
 		h.machineID = o.newName("machine")
+	} else { // no agent can read another user's state, which may still be a member's
+		discard(filepath.Join(h.root(), otherUser[h.user]))
 	}
 	for _, other := range o.present() { // they have met only an earlier member on this host
 		other.forget(h)
@@ -175,9 +178,9 @@ func (o *operator) named(indexes []int) (hosts []*host) {
 	return hosts
 }
 
-func switchUser(_ *operator, h *host, _ fault) {
-	h.user = map[string]string{"alice": "root", "root": "alice"}[h.user]
-}
+var otherUser = map[string]string{"alice": "root", "root": "alice"}
+
+func switchUser(_ *operator, h *host, _ fault) { h.user = otherUser[h.user] }
 
 // rename changes the host name (0), or sets --name alone (1) or with --data-dir, as the manual says (2).
 func rename(o *operator, h *host, f fault) {
