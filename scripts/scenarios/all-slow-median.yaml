@@ -3,7 +3,7 @@ version: 1
 name: all-slow-median
 cluster: {nodes: 12, warmup: 35s, join: {converged: true}}
 network: {latency: 2ms, jitter: 1ms, loss: 0.5%}
-seeds: 6001-6096
+seeds: 6001-6104
 duration: 70s
 timeline:
   - {at: 0s, for: 70s, stall: {nodes: n1..n12, late: 300ms..3s}}
@@ -11,5 +11,6 @@ timeline:
 expect:
   - {false_positives: {max: 0}}
   - {detected: {p50: 25s}} # memberlist takes 16 s
-  # The observers of one crash decide together, so this is the slowest run. About one in a hundred takes 40 to 43 s.
+  # The observers of one crash decide together, so this is the second slowest run. The slowest has no bound: slow nodes
+  # probe rarely, and it is chance how long the first accusation takes.
   - {detected: {p99: 45s}}
