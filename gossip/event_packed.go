@@ -9,8 +9,8 @@ import (
 	"heartbeat/membership"
 )
 
-// packedEvent is a plain change of a member, in half the space of an Event. Where workers come and go, such changes fill
-// the event log, which is the largest part of a node's memory.
+// packedEvent is a plain change of a member, in half the space of an Event. Where workers come and go, such changes
+// fill the event log, which is the largest part of a node's memory.
 type packedEvent struct {
 	at, since     time.Time
 	firstSeen     time.Duration // relative to since

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs a test binary for `go test -exec`, and appends to the file TEST_TIMES a line for the package and one for each test:
+# Runs a test binary for `go test -exec`, and appends to the file TEST_TIMES a line for the package and one for each
+# test:
 #
 #   package SECONDS CPU_SECONDS DIRECTORY
 #   test SECONDS DIRECTORY NAME

@@ -195,12 +195,12 @@ func TestFoundedThreeTimesAtOnce(t *testing.T) {
 				}
 				all.Wait()
 				time.Sleep(3 * time.Second)
-				change, anew := c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names}), error(nil)
+				change, bootstrap := c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names}), error(nil)
 				if change != nil {
-					anew = c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names, New: true})
+					bootstrap = c.nodes["n1"].Arrange(t.Context(), lead.Reconfiguration{Names: names, New: true})
 				}
-				if anew != nil {
-					t.Errorf("no command repairs the voters: %v; %v", change, anew)
+				if bootstrap != nil {
+					t.Errorf("no command repairs the voters: %v; %v", change, bootstrap)
 				}
 				next(t, want(t, c.nodes["n1"], "db", Options{}), Got, 15*time.Second)
 			})

@@ -24,7 +24,8 @@ const (
 	// maxExchanges bounds memory and CPU time. A new exchange displaces the oldest, so that stalled connections cannot
 	// keep a newcomer out. A displaced newcomer tries again.
 	maxExchanges = 32
-	// arrivalTime is how long a newcomer that has the keys is expected. After `heartbeat init`, a person starts its agent.
+	// arrivalTime is how long a newcomer that has the keys is expected. After `heartbeat init`, a person starts its
+	// agent.
 	arrivalTime = 5 * time.Minute
 )
 

@@ -14,8 +14,9 @@ import (
 // An exchange with a saved member costs both ends three member lists, and adds nothing once that member is listed. When
 // all agents restart on busy hosts, answers are slow, and each node would begin dozens of exchanges that slow them
 // further. So the saved members of a large cluster take turns. A host that is silent costs little, and passes its turn
-// on quickly. One that has accepted the connection keeps it. But so does the host of a paused agent, and several of those
-// would keep the node from a running member. So the members that answer a ping while they wait take turns of their own.
+// on quickly. One that has accepted the connection keeps it. But so does the host of a paused agent, and several of
+// those would keep the node from a running member. So the members that answer a ping while they wait take turns of
+// their own.
 
 const (
 	// fewTargets are all tried at once.

@@ -129,7 +129,8 @@ func TestWatchedCampaignBehindACutLink(t *testing.T) {
 	})
 }
 
-// A Lead counts by the clock that its node was given, so a lease passes in virtual time; and whoever has lost one, or given it back, can want it again at once.
+// A Lead counts by the clock that its node was given, so a lease passes in virtual time; and whoever has lost one, or
+// given it back, can want it again at once.
 func TestLeadInVirtualTime(t *testing.T) {
 	voter := filepath.Join(t.TempDir(), "voter")
 	onMachines(t, func(t *testing.T, m *machines) {

@@ -51,8 +51,8 @@ func aliveForm(t *testing.T, name string, incarnation uint32, edit func(*harness
 	return harness.EngineMessage(t, wire.Alive, body)
 }
 
-// believing is a node that takes members of one network only. It has a transport of its own, so port 9 stays a number, and does
-// not hear that nobody listens there.
+// believing is a node that takes members of one network only. It has a transport of its own, so port 9 stays a number,
+// and does not hear that nobody listens there.
 func believing(t *testing.T) *gossip.Node {
 	c := harness.Slow("n1")
 	c.AllowedNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/16"), netip.MustParsePrefix("10.0.0.0/24")}
@@ -227,7 +227,8 @@ func TestDroppedRefutationCountsWhenRepeated(t *testing.T) {
 	})
 }
 
-// The engine names no incarnation. When its word makes the core begin anew with a member, an echo tells it again.
+// memberlist reports no incarnation. If its report makes the core start over with a member, an echo supplies that
+// again.
 func TestEchoAfterTheEnginesWord(t *testing.T) {
 	harness.InVirtualTime(t, func(t *testing.T) {
 		for name, notify := range map[string]func(memberlist.EventDelegate, *memberlist.Node){

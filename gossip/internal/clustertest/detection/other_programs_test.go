@@ -32,8 +32,8 @@ func (itsMessage) UniqueBroadcast() {}
 
 func unedited(*harness.OtherProgram, *memberlist.Config) {}
 
-// When another program has the address of a failed member, such as a Serf agent with its default settings beside ours, neither gets into the
-// other's cluster, and it is left alone.
+// When another program has the address of a failed member, such as a Serf agent with its default settings beside ours,
+// neither gets into the other's cluster, and it is left alone.
 func TestWhoeverHasTheAddressOfAFailedMemberIsNotDrawnIn(t *testing.T) {
 	testtier.System(t)
 	for _, tc := range []struct {
@@ -89,8 +89,8 @@ func TestWhoeverHasTheAddressOfAFailedMemberIsNotDrawnIn(t *testing.T) {
 	}
 }
 
-// A program that gossips by memberlist itself, such as Alertmanager, may be a member. It understands nothing of our messages, and gets none,
-// whoever joins whom; our nodes get them beside it.
+// A program that gossips by memberlist itself, such as Alertmanager, may be a member. It understands nothing of our
+// messages, and gets none, whoever joins whom; our nodes get them beside it.
 //
 // The nodes need sockets, because only gossip/transport shows them the streams that they accept.
 func TestOnlyOurNodesGetOurMessages(t *testing.T) {

@@ -30,8 +30,8 @@ func viewHolds(n *gossip.Node, name string) bool {
 	return m.State == membership.Alive || m.State == membership.Suspect
 }
 
-// Whatever is said about a member, in whatever order, also of the past and of the future: what the node makes of the tap and of the
-// engine's events holds exactly those that the engine holds after the same packets.
+// Whatever is said about a member, in whatever order, also of the past and of the future: what the node makes of the
+// tap and of the engine's events holds exactly those that the engine holds after the same packets.
 func TestTapAgreesWithTheEnginesDecisions(t *testing.T) {
 	harness.InVirtualTime(t, func(t *testing.T) {
 		const seed = 6

@@ -13,7 +13,8 @@ import (
 	"heartbeat/gossip/wire"
 )
 
-// A node that crashed and is started again at another address is let in as soon as its old self is held failed, though one of its seeds stands still.
+// A node that has crashed and restarts at another address is admitted as soon as its former process is failed, although
+// one of its seeds is paused.
 func TestAFrozenSeedDoesNotHoldUpARestart(t *testing.T) {
 	harness.InVirtualTime(t, func(t *testing.T) {
 		frozen, _ := harness.Listen(t, harness.Host, 0) // the host accepts, and nobody answers

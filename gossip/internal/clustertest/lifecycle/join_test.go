@@ -111,7 +111,8 @@ func TestJoinThroughItselfOnly(t *testing.T) {
 	})
 }
 
-// An address may lead back to the node by a way that it cannot know, such as a service's in front of all nodes. That is no cluster either.
+// An address may lead back to the node by a way that it cannot know, such as a service's in front of all nodes. That is
+// no cluster either.
 func TestJoinThroughItselfByAnotherAddress(t *testing.T) {
 	harness.InVirtualTime(t, func(t *testing.T) {
 		n := harness.Start(t, harness.Quick("n1"))
