@@ -305,10 +305,10 @@ func TestNodeThatHasLeftInvitesWithANewKey(t *testing.T) {
 	}
 }
 
-func TestNodeThatIsTakenBackInvitesOnlyAfterAJoin(t *testing.T) {
-	testtier.System(t)
-	t.Parallel()
-	n1, n2, n3 := newHost(t, "n1"), newHost(t, "n2"), newHost(t, "n3")
+// takenBack returns n1, which left and started again, and n2, which has taken it back into their cluster.
+func takenBack(t *testing.T) (n1, n2 *agent) {
+	t.Helper()
+	n1, n2 = newHost(t, "n1"), newHost(t, "n2")
 	n1.start()
 	invited := n1.invite()
 	n2.run(invited...)
@@ -321,6 +321,14 @@ func TestNodeThatIsTakenBackInvitesOnlyAfterAJoin(t *testing.T) {
 	n1.start()
 	n2.run(invited...) // n1 is its seed
 	eventually(t, n1.sees(2, 0, 0))
+	return n1, n2
+}
+
+func TestNodeThatIsTakenBackInvitesOnlyAfterAJoin(t *testing.T) {
+	testtier.System(t)
+	t.Parallel()
+	n1, n2 := takenBack(t)
+	n3 := newHost(t, "n3")
 	for range 2 {
 		n1.awaitReady()
 		out, status := n1.command("invite")
@@ -368,19 +376,8 @@ func TestRotationWaitsForAnInvitedHost(t *testing.T) {
 
 func TestSavedMembersDoNotCountAsSeedsOfANodeThatIsTakenBack(t *testing.T) {
 	t.Parallel()
-	n1, n2 := newHost(t, "n1"), newHost(t, "n2")
-	n1.start()
-	own, invited := n1.gossipAddress().String(), n1.invite()
-	n2.run(invited...)
-	eventually(t, n1.sees(2, 0, 0))
-	if out, status := n1.command("leave"); status != 0 {
-		t.Fatal(out)
-	}
-	awaitExit(t, n1.name, n1.done)
-	n2.halt()
-	n1.start()
-	n2.run(invited...) // n1 is its seed
-	eventually(t, n1.sees(2, 0, 0))
+	n1, n2 := takenBack(t)
+	own := n1.gossipAddress().String()
 	inviteWithSeed := func(seed string) (status int) {
 		n1.halt()
 		joins := strings.Count(n1.output(), "joined the cluster")
